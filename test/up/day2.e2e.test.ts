@@ -1,4 +1,4 @@
-import { appendFile, chmod, readFile, writeFile } from 'node:fs/promises';
+import { appendFile, chmod, readFile, stat, writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { nodeNamePath } from '../../src/k3s/rules/paths.ts';
@@ -171,12 +171,18 @@ test(
   },
 );
 
-test('a kubeconfig that others can read gets the admin key with one warning', async () => {
+test('a kubeconfig that others can read becomes private with the admin key, and fleet says so', async () => {
   await writeKubeconfig(lab.cli, officeKubeconfig);
   await chmod(lab.cli.kubeconfig, 0o644);
   const { stdout, stderr } = await lab.cli.run(['kubeconfig'], { expect: 0 });
-  await chmod(lab.cli.kubeconfig, 0o600);
   expect((stdout + stderr).match(/KUBECONFIG_EXPOSED/g)).toHaveLength(1);
+  const files = [lab.cli.kubeconfig, `${lab.cli.kubeconfig}.bak`];
+  const modes = () => Promise.all(files.map(async (file) => (await stat(file)).mode & 0o777));
+  expect(await modes()).toEqual([0o600, 0o600]);
+  // As an earlier version has left them.
+  for (const file of files) await chmod(file, 0o644);
+  await lab.cli.run(['kubeconfig'], { expect: 0 });
+  expect(await modes()).toEqual([0o600, 0o600]);
 });
 
 test('labels and taints: those of groups and of hosts add up, and only what fleet set is taken off', async () => {

@@ -3,6 +3,7 @@ import { listed } from '../../core/words.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, refuse, unchanged } from '../../engine/step.ts';
+import { keepingAccess } from '../facts/file-access.ts';
 import { clusterContaining } from '../inventory/cluster.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
@@ -56,16 +57,27 @@ export const k3sCgroupsStep = k3sStep({
         fix.byHand,
       );
     }
-    const edits = [{ file, line: boot.line }, ...(boot.pending === undefined ? [] : [boot.pending])]
-      .map((one) => ({ subject: one.file, before: `${one.line}\n`, after: `${withFlags(one.line)}\n` }))
-      .filter(({ before, after }) => before !== after);
+    const outdated = [{ ...boot, file }, ...(boot.pending === undefined ? [] : [boot.pending])].filter(
+      (one) => one.line !== withFlags(one.line),
+    );
+    const edits = outdated.map((one) => ({
+      subject: one.file,
+      before: `${one.line}\n`,
+      after: `${withFlags(one.line)}\n`,
+    }));
     const reboot: Action = {
       kind: 'reboot',
       because: `the kernel must start with the cgroup controller ${listed(lacking)}`,
       deadlineMs: rebootDeadlineMs(args.reboot_timeout),
     };
     const [first = reboot, ...rest] = [
-      ...edits.map(({ subject, after }): Action => ({ ...rootFile(subject, after, '0755'), backup: true })),
+      ...outdated.map(
+        (one): Action =>
+          keepingAccess(
+            { ...rootFile(one.file, `${withFlags(one.line)}\n`, '0755'), backup: true },
+            one.access,
+          ),
+      ),
       reboot,
     ];
     const because = `${missing}${isEdited ? ` (${file} enables it already)` : ''}`;

@@ -14,6 +14,7 @@ import {
   type Unchanged,
   unchanged,
 } from '../../engine/step.ts';
+import { keepingAccess } from '../facts/file-access.ts';
 import { defaultInterfaceFor } from '../network/address-config.ts';
 import { isRemoteIp } from '../network/address-kinds.ts';
 import { interfaceWith } from '../network/choose-address.ts';
@@ -95,7 +96,7 @@ function withTemplate(
   const entries = template.isInUse ? rows.filter((row) => !/[{$]/.test(row)) : [];
   const text = withBlock(template.text, entries);
   if (text === template.text) return plan;
-  const write = rootFile(template.path, text, template.mode);
+  const write = keepingAccess(rootFile(template.path, text), template.access);
   const diff = [{ subject: template.path, before: template.text, after: text }];
   const after = { template: { ...template, text } };
   const touches = touchesOfPath(template.path);

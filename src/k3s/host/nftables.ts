@@ -143,7 +143,7 @@ function configWith(path: string, edit: ShellScript, what: string): Action {
     what,
     script: lines(
       withSbin,
-      sh`set -e; c=${path}; trap 'rm -f "$c.fleet~"' EXIT`,
+      sh`set -e; c=$(readlink -f ${path}); trap 'rm -f "$c.fleet~"' EXIT`,
       sh`cp -p "$c" "$c.fleet~"`,
       edit,
       sh`nft -c -f "$c.fleet~"`,

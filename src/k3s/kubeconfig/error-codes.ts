@@ -43,11 +43,19 @@ export const kubeconfigNotText = fileUnreadable.variant({
 
 export const kubeconfigExposed = declareError('KUBECONFIG_EXPOSED', {
   explanation:
-    "The kubeconfig with the cluster's admin key is readable by its group or by everyone. fleet keeps the mode of an existing file. This is a warning.",
+    "The kubeconfig with the cluster's admin key or its backup is open to its group or to everyone. fleet takes that access away, unless it cannot change the file. This is a warning.",
+  message: ({ path, mode }: { path: string; mode: string }) =>
+    `${path} has mode ${mode}: fleet takes the access of other users away, because of the cluster's admin key`,
+  fix: 'Give other users a kubeconfig of their own.',
+  example: { path: examplePath, mode: '0644' },
+});
+
+export const kubeconfigStaysExposed = kubeconfigExposed.variant({
   message: ({ path, mode }: { path: string; mode: string }) =>
     `${path} has mode ${mode}, so other users can read the cluster's admin key in it`,
-  fix: ({ path }) => `Run \`chmod 600 ${quote(path)}\`, and the same for ${path}.bak if it exists.`,
-  example: { path: examplePath, mode: '0644' },
+  fix: ({ path }) =>
+    `Run \`chmod 600 ${quote(path)}\` as its owner. If its file system has no modes, set the variable kubeconfig to another path.`,
+  example: { path: examplePath, mode: '0777' },
 });
 
 interface Outage {

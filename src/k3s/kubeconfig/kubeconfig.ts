@@ -3,16 +3,19 @@ import { FleetError, usageError } from '../../core/errors.ts';
 import { Secret } from '../../core/secret.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import type { Save } from '../../engine/action.ts';
+import type { PrivateSave } from '../../engine/actions/save.ts';
 import { askControl, askEach, type Queries } from '../../engine/fact.ts';
 import { impactCheck } from '../../engine/impact.ts';
 import { hostless } from '../../engine/phrase.ts';
 import {
+  type Change,
   change,
   type HostView,
   type Notice,
   type Plan,
   refuse,
   refuseWith,
+  type Unchanged,
   unchanged,
   unchangedBut,
 } from '../../engine/step.ts';
@@ -37,6 +40,7 @@ import {
   contextTakenMeanwhile,
   kubeconfigExposed,
   kubeconfigInvalid,
+  kubeconfigStaysExposed,
   noKubeconfigYet,
 } from './error-codes.ts';
 import { serverKubeconfig } from './facts/kubeconfig.ts';
@@ -172,9 +176,12 @@ export const k3sKubeconfigStep = k3sStep<typeof args, Observed>({
       (one) => !describes(one.file.text?.reveal(), { ...entry, name: one.name }, one.mayBeCurrent),
     );
     const [first] = outdated;
-    const exposure = exposureWarning(contexts.map(({ file }) => file));
-    if (first === undefined)
-      return { ...unchanged(`${path} has the context ${name}`, result), warning: outage ?? exposure };
+    if (first === undefined) {
+      const files = contexts.map(({ file }) => file);
+      const plan = withoutExposure(files, observed.local, `${path} has the context ${name}`, result);
+      return { ...plan, warning: outage ?? plan.warning };
+    }
+    const exposure = exposureWarning(outdated.map(({ file }) => file));
     const renamed =
       taken === undefined || hasEntry(text?.reveal() ?? '', name)
         ? undefined
@@ -203,12 +210,13 @@ export const k3sKubeconfigStep = k3sStep<typeof args, Observed>({
         });
       }
     };
-    const save = ({ path }: LocalKubeconfig): Save => ({
+    const save = ({ path }: LocalKubeconfig): PrivateSave => ({
       kind: 'save',
       path,
       content: (now) => merged(path, now),
       mode: '0600',
       backup: true,
+      isPrivate: true,
     });
     try {
       return change(
@@ -230,6 +238,7 @@ export const k3sKubeconfigStep = k3sStep<typeof args, Observed>({
             ),
           },
           result: () => result,
+          ...(exposure && unverified),
           ...(warning && { warning }),
           impact: warnings.length === 0 ? undefined : [impactCheck({}, () => ({ warnings }))],
         },
@@ -256,11 +265,43 @@ export function writtenFiles(files: readonly LocalKubeconfig[]): readonly string
   return files.flatMap(({ path, text }) => (text === undefined ? [path] : [path, `${path}.bak`]));
 }
 
-/** Names the first of these files that other users can read. */
+/** Names the first of these files that fleet makes private by writing it. */
 export function exposureWarning(files: readonly LocalKubeconfig[]): Notice | undefined {
-  return files.flatMap(({ path, exposedMode: mode }) =>
-    mode === undefined ? [] : kubeconfigExposed({ path, mode }),
-  )[0];
+  const [exposure] = files.flatMap((file) => file.exposure ?? []);
+  return exposure && kubeconfigExposed(exposure);
+}
+
+/** Some file systems ignore a new mode, which must not fail the run. */
+const unverified = { imperative: true } as const;
+
+/** For files that have the admin key already. */
+function withoutExposure(
+  files: readonly LocalKubeconfig[],
+  local: LocalKubeconfig,
+  because: string,
+  result: StepResult,
+): Unchanged | Change<Observed> {
+  const file = files.find(({ exposure }) => exposure?.isFixable);
+  if (file === undefined) {
+    const [exposure] = files.flatMap((one) => one.exposure ?? []);
+    return { ...unchanged(because, result), warning: exposure && kubeconfigStaysExposed(exposure) };
+  }
+  const { path, text } = file;
+  const save: PrivateSave = {
+    kind: 'save',
+    path,
+    content: (now) => now ?? new Secret(''),
+    mode: '0600',
+    isPrivate: true,
+  };
+  return change(`${because}, and other users have access to it`, [save], {
+    does: [`make ${path} private`],
+    shortDiff: [],
+    after: { local: withSaved(local, path, text) },
+    result: () => result,
+    warning: exposureWarning([file]),
+    ...unverified,
+  });
 }
 
 function changeReason({ path, text }: LocalKubeconfig, name: string, authorities: readonly string[]): string {

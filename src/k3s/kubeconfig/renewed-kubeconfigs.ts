@@ -1,8 +1,7 @@
-import { posix } from 'node:path';
 import { touchesOfPath } from '../../ansible/facts/file.ts';
 import { groupBy } from '../../core/grouping.ts';
 import { Secret } from '../../core/secret.ts';
-import type { Save } from '../../engine/action.ts';
+import type { PrivateSave } from '../../engine/actions/save.ts';
 import { ask, askControl, askEach } from '../../engine/fact.ts';
 import { impactCheck } from '../../engine/impact.ts';
 import { hostless } from '../../engine/phrase.ts';
@@ -16,6 +15,7 @@ import { localOf } from './facts/local-kubeconfig.ts';
 import { userKubeconfig, userKubectl } from './facts/user-kubectl.ts';
 import { exposureWarning, writtenFiles } from './kubeconfig.ts';
 import { freshestKubeconfig, k3sEntryName, withRenewedAdmin } from './rules/admin-credentials.ts';
+import { configOf, configWrite } from './user-kubectl.ts';
 
 /** Any start of a server may renew the admin certificate. These steps pass it on, and create no file or context. */
 
@@ -48,13 +48,14 @@ export const k3sRenewedKubeconfigStep = nodeStep({
       ({ text, name }) => withRenewedAdmin(text, name, ofServer) !== undefined,
     );
     const [first, ...more] = groupBy(outdated, ({ path }) => path).map(
-      (contexts): Save => ({
+      (contexts): PrivateSave => ({
         kind: 'save',
         path: contexts[0].path,
         content: (now = new Secret('')) =>
           contexts.reduce((text, { name }) => withRenewedAdmin(text, name, ofServer) ?? text, now),
         mode: '0600',
         backup: true,
+        isPrivate: true,
       }),
     );
     if (first === undefined) return unchanged(`${local.path} has no older admin certificate`);
@@ -86,13 +87,9 @@ export const k3sRenewedUserKubectlStep = nodeStep({
     const content = copy && ofServer && withRenewedAdmin(copy, k3sEntryName(ofServer), ofServer);
     if (user === undefined || content === undefined)
       return unchanged(`${name} has no older admin certificate`);
-    const path = posix.join(user.home, '.kube', 'config');
-    return change(
-      isRenewed,
-      [{ kind: 'write', path, content, mode: '0600', owner: name, group: user.group }],
-      {
-        touches: touchesOfPath(path),
-      },
-    );
+    const write = configWrite(user, name, content);
+    return change(isRenewed, [write], {
+      touches: [...touchesOfPath(configOf(user)), ...touchesOfPath(write.path)],
+    });
   },
 });

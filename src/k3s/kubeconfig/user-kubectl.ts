@@ -3,15 +3,17 @@ import { sha256Of, touchesOfPath } from '../../ansible/facts/file.ts';
 import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
 import type { Secret } from '../../core/secret.ts';
 import { sh } from '../../core/shell.ts';
-import { changedMeanwhile } from '../../engine/action.ts';
+import { changedMeanwhile, type Run, type Write } from '../../engine/action.ts';
 import { dangerSubject } from '../../engine/danger.ts';
 import { ask, askStable } from '../../engine/fact.ts';
 import { impactCheck } from '../../engine/impact.ts';
 import { change, type Plan, type ShortDiff, unchanged } from '../../engine/step.ts';
+import { keepingAccess } from '../facts/file-access.ts';
 import type { InUse } from '../facts/in-use.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode, loginName } from '../node/node.ts';
 import { askService } from '../node/queries.ts';
+import { kubeconfigExposed } from './error-codes.ts';
 import { serverKubeconfig } from './facts/kubeconfig.ts';
 import { type UserKubectl, userKubectl } from './facts/user-kubectl.ts';
 
@@ -76,15 +78,31 @@ export const k3sUserKubectlStep = k3sStep<typeof args, Observed>({
     if (isAbsent) return withoutCopy(user, kubeconfig, name);
     if (kubeconfig === undefined) return unchanged('the server has no kubeconfig yet');
     const desired = sha256Of(kubeconfig.reveal());
-    const config = posix.join(user.home, '.kube', 'config');
+    const config = configOf(user);
     const profile = posix.join(user.home, '.bashrc');
+    const write = configWrite(user, name, kubeconfig);
     const rightConfig = user.configSha256 === desired;
-    const rightProfile = hasExportLine(user);
-    if (rightConfig && rightProfile) return unchanged(`${name} can use kubectl`);
-    const owned = { owner: name, group: user.group } as const;
+    const isExposed = isOpenToOthers(user, write);
+    const rightProfile = !needsExportLine(user);
+    if (rightConfig && !isExposed && rightProfile) return unchanged(`${name} can use kubectl`);
     const text = `${user.profile === '' || user.profile.endsWith('\n') ? user.profile : `${user.profile}\n`}${exportLine}\n`;
+    const writes = [
+      ...(rightConfig ? [] : [{ ...write, backup: user.hasOtherClusters === true }]),
+      ...(rightProfile ? [] : [profileWrite(user, name, text)]),
+    ];
+    // Before the backup, which gets the mode of the file.
+    const restrict: Run = {
+      kind: 'run',
+      what: `make ${write.path} private`,
+      danger: 'none',
+      script: sh`chown ${name}:${user.group} ${write.path} && chmod 600 ${write.path}`,
+    };
     return change(
-      rightConfig ? `${profile} does not set KUBECONFIG` : `${config} is not the server's kubeconfig`,
+      !rightConfig
+        ? `${config} is not the server's kubeconfig`
+        : isExposed
+          ? `other users have access to ${config}`
+          : `${profile} does not set KUBECONFIG`,
       [
         {
           kind: 'run',
@@ -92,33 +110,59 @@ export const k3sUserKubectlStep = k3sStep<typeof args, Observed>({
           subject: dangerSubject('new-directory', posix.dirname(config)),
           script: sh`[ -d ${posix.dirname(config)} ] || install -d -m 0700 -o ${name} -g ${user.group} ${posix.dirname(config)}`,
         },
-        ...(rightConfig
-          ? []
-          : [
-              {
-                kind: 'write' as const,
-                path: config,
-                content: kubeconfig,
-                mode: '0600',
-                ...owned,
-                backup: user.hasOtherClusters === true,
-              },
-            ]),
-        ...(rightProfile
-          ? []
-          : [{ kind: 'write' as const, path: profile, content: text, mode: '0644', ...owned }]),
+        ...(isExposed ? [restrict] : []),
+        ...writes,
       ],
       {
         shortDiff: filesDiff(user, rightConfig),
-        touches: [...touchesOfPath(config), ...touchesOfPath(profile)],
-        after: { user: { group: user.group, home: user.home, configSha256: desired, profile: text } },
+        touches: touchesOf(user),
+        after: {
+          user: { group: user.group, home: user.home, configSha256: desired, profile: text },
+        },
+        ...(isExposed && {
+          warning: kubeconfigExposed({ path: config, mode: user.configAccess?.attributes?.mode ?? '' }),
+        }),
       },
     );
   },
 });
 
-function hasExportLine({ profile }: UserKubectl): boolean {
-  return profile.split('\n').includes(exportLine);
+export function configOf({ home }: UserKubectl): string {
+  return posix.join(home, '.kube', 'config');
+}
+
+/** Follows a link only to a file of the user. Any other, such as the k3s.yaml of the server, must not become the user's. */
+export function configWrite(user: UserKubectl, name: string, content: Secret): Write {
+  const { target, attributes, isReadOnly } = user.configAccess ?? {};
+  const isOwn = isReadOnly !== true && (attributes?.owner ?? name) === name;
+  const path = (isOwn ? target : undefined) ?? configOf(user);
+  return { kind: 'write', path, content, mode: '0600', owner: name, group: user.group };
+}
+
+function isOpenToOthers(user: UserKubectl, { path }: Write): boolean {
+  const { target = path, attributes, isReadOnly } = user.configAccess ?? {};
+  return (
+    target === path && isReadOnly !== true && (Number.parseInt(attributes?.mode ?? '0', 8) & 0o066) !== 0
+  );
+}
+
+function profileWrite({ home, group, profileAccess }: UserKubectl, owner: string, content: string): Write {
+  const path = posix.join(home, '.bashrc');
+  return keepingAccess({ kind: 'write', path, content, mode: '0644', owner, group }, profileAccess);
+}
+
+function touchesOf(user: UserKubectl): readonly string[] {
+  return [
+    configOf(user),
+    posix.join(user.home, '.bashrc'),
+    user.configAccess?.target,
+    user.profileAccess?.target,
+  ].flatMap((path) => (path === undefined ? [] : touchesOfPath(path)));
+}
+
+/** A .bashrc that cannot be written, such as a link into the Nix store, stays as it is. */
+function needsExportLine({ profile, profileAccess }: UserKubectl): boolean {
+  return profileAccess?.isReadOnly !== true && !profile.split('\n').includes(exportLine);
 }
 
 /** The files of the user that are written. */
@@ -129,7 +173,7 @@ function filesDiff(user: UserKubectl, hasRightConfig: boolean): readonly ShortDi
   };
   return [
     ...(hasRightConfig ? [] : [file('.kube/config', user.configSha256 !== '')]),
-    ...(hasExportLine(user) ? [] : [file('.bashrc', user.profile !== '')]),
+    ...(needsExportLine(user) ? [file('.bashrc', user.profile !== '')] : []),
   ];
 }
 
@@ -138,7 +182,7 @@ function filesDiff(user: UserKubectl, hasRightConfig: boolean): readonly ShortDi
  * because the copy is recognized by the server's file.
  */
 function withoutCopy(user: UserKubectl, kubeconfig: Secret | undefined, name: string): Plan<Observed> {
-  const config = posix.join(user.home, '.kube', 'config');
+  const config = configOf(user);
   const profile = posix.join(user.home, '.bashrc');
   if (user.configSha256 === '') return unchanged(`${name} has no kubeconfig`);
   if (kubeconfig === undefined || user.configSha256 !== sha256Of(kubeconfig.reveal()))
@@ -154,7 +198,7 @@ function withoutCopy(user: UserKubectl, kubeconfig: Secret | undefined, name: st
         danger: 'none',
         checksFirst: true,
         script: sh`[ ! -e ${config} ] || { sum=$(sha256sum < ${config}) && [ "\${sum%% *}" = ${user.configSha256} ]; } || exit ${changedMeanwhile}
-rm -f ${config}`,
+rm -f ${configWrite(user, name, kubeconfig).path}`,
       },
       {
         kind: 'run',
@@ -162,23 +206,16 @@ rm -f ${config}`,
         subject: dangerSubject('empty-directory', posix.dirname(config)),
         script: sh`rmdir ${posix.dirname(config)} 2> /dev/null; true`,
       },
-      ...(kept === user.profile
+      ...(kept === user.profile || user.profileAccess?.isReadOnly === true
         ? []
         : [
-            kept === ''
+            kept === '' && user.profileAccess?.target === undefined
               ? { kind: 'remove' as const, path: profile, danger: 'none' as const }
-              : {
-                  kind: 'write' as const,
-                  path: profile,
-                  content: kept,
-                  mode: '0644',
-                  owner: name,
-                  group: user.group,
-                },
+              : profileWrite(user, name, kept),
           ]),
     ],
     {
-      touches: [...touchesOfPath(config), ...touchesOfPath(profile)],
+      touches: touchesOf(user),
       after: { user: { ...user, configSha256: '', profile: kept } },
     },
   );

@@ -20,18 +20,21 @@ export function configName(path: string): string {
 }
 
 /**
- * Writes a config file that only root can read, and hides the secrets in its diff. The service must restart to read the
- * file.
+ * Writes a config file that only root can read, and hides the secrets in its diff. A symlink stays. The service must restart to read
+ * the file.
+ * @param keepsAccess an existing file keeps its mode and owner
  */
 export function landConfigFile<Observed extends ConfigFileObserved>(
   observed: Observed,
   desired: Pick<DesiredFile, 'path' | 'content'>,
+  keepsAccess = false,
 ): Plan<Observed> {
   const landed = planFileWrite(observed, {
     ...desired,
-    mode: '0600',
-    owner: 'root',
-    group: 'root',
+    ...(keepsAccess && observed.file.followed !== undefined
+      ? {}
+      : { mode: '0600', owner: 'root', group: 'root' }),
+    follow: true,
     makeParents: true,
     confidential: true,
   });
@@ -46,8 +49,8 @@ export function landConfigFile<Observed extends ConfigFileObserved>(
     before: observed.content.text === undefined ? undefined : withoutSecrets(observed.content.text),
     after: after === undefined ? undefined : withoutSecrets(after),
   };
-  // Only its mode or owner changes, which k3s does not read. A symlink is replaced by a file, which is then newer than the start.
-  if (observed.file.self?.type === 'file' && after !== undefined && observed.content.text === after)
+  // Only its mode or owner changes, which k3s does not read.
+  if (observed.file.followed?.type === 'file' && after !== undefined && observed.content.text === after)
     return { ...landed, does: [`set the owner and mode of ${configName(desired.path)}`] } as Plan<Observed>;
   return {
     ...landed,

@@ -1,12 +1,14 @@
+import { secretSpans } from '../../core/secret-places.ts';
 import { refuseWith } from '../../engine/step.ts';
 import { settingInvalid } from '../inventory/error-codes.ts';
 import { settingProblems } from '../rules/check-settings.ts';
+import { withoutSecrets } from '../rules/config-text.ts';
 import { configPath } from '../rules/paths.ts';
 import { settingDetails } from '../rules/setting-problem.ts';
 import { nodeStep } from './node-step.ts';
 import { ownedFileQueries, planManagedFile } from './owned-file.ts';
 import { askRelease } from './queries.ts';
-import { withoutSecretsOf } from './shown-settings.ts';
+import { secretsOfVariables, withoutSecretsOf } from './shown-settings.ts';
 import { lostSettingsCheck } from './takeover/lost-settings.ts';
 import { writtenForK3s } from './written-settings.ts';
 
@@ -17,7 +19,7 @@ export const k3sConfigStep = nodeStep({
   k3s: { report: { partOf: 'installation', isAlwaysPlanned: true }, applies: 'config', isDocumented: true },
   onlyFiles: true,
   summary:
-    '/etc/rancher/k3s/config.yaml contains server_config_yaml or agent_config_yaml. If neither is set, a file that fleet wrote earlier is removed, and any other one stays.',
+    '/etc/rancher/k3s/config.yaml contains server_config_yaml or agent_config_yaml. Only root can read a new file, or one with a secret. If neither is set, a file that fleet wrote earlier is removed, and any other one stays.',
   does: 'write config.yaml',
   look: (node) => ({
     ...ownedFileQueries(configPath, node),
@@ -28,7 +30,11 @@ export const k3sConfigStep = nodeStep({
     const problem = settingProblems(writtenForK3s(node), observed.wanted).find(({ isFatal }) => isFatal);
     if (problem !== undefined) return refuseWith(settingInvalid(settingDetails(problem)));
     const variable = `${role}_config_yaml`;
-    const plan = planManagedFile(observed, { path: configPath, text: configText, variable });
+    const text = configText ?? '';
+    const hasSecrets =
+      withoutSecrets(text) !== text ||
+      secretSpans(text).length + secretsOfVariables(host, variable).length > 0;
+    const plan = planManagedFile(observed, { path: configPath, text, variable, keepsAccess: !hasSecrets });
     if (plan.verdict !== 'change') return plan;
     return {
       ...plan,

@@ -37,12 +37,18 @@ export function planManagedFile<Observed extends OwnedFileObserved>(
     path,
     text,
     variable,
-  }: { readonly path: string; readonly text: string | undefined; readonly variable: string },
+    keepsAccess,
+  }: {
+    readonly path: string;
+    readonly text: string | undefined;
+    readonly variable: string;
+    readonly keepsAccess?: boolean;
+  },
 ): Plan<Observed> {
   if (text === undefined || text.trim() === '') return withoutText(observed, path, variable);
   const content = text.endsWith('\n') ? text : `${text}\n`;
   const landed = withoutNeedlessRestart(
-    landConfigFile<Observed>(observed, { path, content }),
+    landConfigFile<Observed>(observed, { path, content }, keepsAccess),
     observed,
     path,
     content,

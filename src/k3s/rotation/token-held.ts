@@ -3,6 +3,7 @@ import { argumentsOf, flag, secretText, text } from '../../ansible/steps/argumen
 import { reveal, Secret } from '../../core/secret.ts';
 import { ask, askOn } from '../../engine/fact.ts';
 import { change, type HostView, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { type FileAccess, fileAccess, keepingAccess } from '../facts/file-access.ts';
 import { type InUse, withPlannedInputs } from '../facts/in-use.ts';
 import type { Installation } from '../facts/installation.ts';
 import { type ServerData, serverData } from '../facts/server-data.ts';
@@ -29,6 +30,7 @@ interface Observed extends NewTokenFacts {
   readonly inUse: InUse;
   readonly source: ServerData;
   readonly file: Secret | undefined;
+  readonly fileAccess?: FileAccess;
   readonly config: Content;
 }
 
@@ -50,11 +52,13 @@ export const k3sTokenHeldStep = k3sStep<typeof args, Observed>({
   examples: ['- k3s_token_held: {from: server-1}\n'],
   look(args, host) {
     const node = k3sNode(host);
+    const path = k3sSetting(node, 'token-file');
     return {
       there: askInstallation(node),
       inUse: askService(node),
       source: askOn(args.from, serverData(node.peer(args.from).settings)),
       file: ask(tokenFile(node)),
+      ...(path !== undefined && { fileAccess: ask(fileAccess(path)) }),
       config: ask(contentOf(configPath)),
       ...askNewTokenFacts,
     };
@@ -97,7 +101,10 @@ function planWrite(
 ): Plan<Observed> {
   const { there } = observed;
   if (place.kind === 'file') {
-    const write = rootFile(place.path, new Secret(`${desired.reveal()}\n`));
+    // Whatever it was, the file of a new token is private. A link that cannot be written through is replaced.
+    const access = observed.fileAccess?.isReadOnly ? undefined : observed.fileAccess;
+    const kept = keepingAccess(rootFile(place.path, new Secret(`${desired.reveal()}\n`)), access);
+    const write = { ...kept, mode: `${kept.mode.slice(0, 2)}00` };
     return change(`${place.path} contains another token`, [write], {
       touches: ['file:*', 'content:*'],
       after: { file: desired, inUse: withPlannedInputs(observed.inUse, { [place.path]: ['token'] }) },

@@ -11,7 +11,9 @@ import type { InUse } from '../facts/in-use.ts';
 import { configPartsFolder, type Kept, kept } from '../facts/kept.ts';
 import { keptFleetConfig } from '../facts/kept-config.ts';
 import { ownFileFunctions, readRecord } from '../facts/own-files.ts';
+import { sameContentFunction } from '../facts/same-content.ts';
 import type { ServerData } from '../facts/server-data.ts';
+import { writtenRecord } from '../facts/written-files.ts';
 import { startFailed, startTimedOut } from '../node/error-codes.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { createsSecondCluster } from '../node/member-data.ts';
@@ -167,21 +169,28 @@ function putBackScript(paths: readonly string[], refreshMtime: boolean): ShellSc
   const files = paths.filter((path) => path !== binaryPath);
   return sh`${ownFileFunctions}
 ${readRecord}
+${sameContentFunction}
 set -e; umask 077
 kept=${keptFolder}; from="$kept/$(cat "$kept/current")"; rejected=${rejectedFolder}
 rm -rf "$rejected"; mkdir "$rejected"
 for path in ${files}; do
   if [ -f "$path" ]; then mkdir -p "$rejected\${path%/*}"; cp -p "$path" "$rejected$path"; fi
   case $path in ${configPartsFolder}/*) kind_of drop_ins "\${path##*/}" ;; ${configFolder}/*) kind_of settings "\${path##*/}" ;; *) kind=file ;; esac
+  # A link stays if fleet has written its target, or if that needs no change.
+  to=$path
+  if [ -L "$path" ] && [ -f "$path" ] && [ -f "$from/files$path" ]; then
+    if grep -qsxF "$(sha256sum "$path")" ${writtenRecord}; then to=$(readlink -f "$path")
+    elif same_content "$path" "$from/files$path"; then continue; fi
+  fi
   # The next rollback deletes the copy above, so that a file or link of the user stays beside its place, where k3s does not read it.
-  if [ -L "$path" ] || { [ -e "$path" ] && [ "$kind" != file ] && ! is_recorded "$path"; }; then
+  if [ -L "$to" ] || { [ -e "$path" ] && [ "$kind" != file ] && ! is_recorded "$path"; }; then
     cp -Pp "$path" "$path.rejected-$(date +%s)"
   fi
   if [ -f "$from/files$path" ]; then
-    mkdir -p "\${path%/*}"; temporary="\${path%/*}/.fleet-kept~"
+    mkdir -p "\${path%/*}"; temporary="\${to%/*}/.fleet-kept~"
     cp -p "$from/files$path" "$temporary"; ${refreshMtime ? sh`touch "$temporary"` : sh`:`}
     sync "$temporary" 2> /dev/null || sync
-    mv -f "$temporary" "$path"
+    mv -f "$temporary" "$to"
   else rm -f "$path"; fi
 done
 if [ -d "$from/files"${configPartsFolder} ]; then touch -r "$from/files"${configPartsFolder} ${configPartsFolder} 2> /dev/null || true; fi

@@ -111,7 +111,10 @@ describe('the command line of a Raspberry Pi', () => {
   ])('%s', async (_, files, names) => {
     const plan = await planned({ ...pi, ...inFirmware(files) });
     const paths = names.map((name) => `/boot/firmware/${name}`);
-    expect(actionsIn(plan)).toEqual([...paths.map((path) => `write ${path} (0755 root:root)`), 'reboot']);
+    expect(actionsIn(plan)).toEqual([
+      ...paths.map((path) => expect.stringContaining(`write ${path} (`)),
+      'reboot',
+    ]);
     for (const path of paths) expect(writtenBy(plan, path).text).toBe(edited);
   });
 

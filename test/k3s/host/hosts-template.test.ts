@@ -60,7 +60,7 @@ test.each<[string, Files, string | undefined]>([
   const [observed, host] = [observedOn(files), await view()];
   const plan = decided(k3sHostsStep, observed, host);
   const paths = ['/etc/hosts', ...(path === undefined ? [] : [path])];
-  expect(actionsIn(plan)).toEqual(paths.map((one) => `write ${one} (0644 root:root)`));
+  expect(actionsIn(plan)).toEqual(paths.map((one) => expect.stringContaining(`write ${one} (0644 `)));
   if (path !== undefined)
     expect(writtenBy(plan, path).text).toMatch(/^## template:jinja\n.*\n# Nodes.*\n[\d.]+ s1\n/);
   expect(settled(k3sHostsStep, observed, host).verdict).toBe('unchanged');

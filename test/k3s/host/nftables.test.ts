@@ -1,7 +1,9 @@
+import { lstatSync, readFileSync, symlinkSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import type { Plan } from '../../../src/engine/step.ts';
 import { fragmentPath, parseK3sNftables } from '../../../src/k3s/host/facts/nftables.ts';
 import { k3sFirewallStep } from '../../../src/k3s/host/firewall.ts';
+import { MovedRoot } from '../node/moved-root.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
 
 /** nftables as in Arch and Debian, and fleet's changes to it. */
@@ -141,4 +143,14 @@ insert rule inet filter forward ip daddr { 10.42.0.0/16 } accept
   test('absent does nothing without rules of fleet', async () => {
     expect((await plan(said({ chains, config }), {}, 'absent')).verdict).toBe('unchanged');
   });
+});
+
+test('a configuration that is a link stays one', async () => {
+  const host = new MovedRoot({ '/etc/own.nft': config, '/bin/nft': ':' });
+  symlinkSync('own.nft', host.path('/etc/nftables.conf'));
+  const found = await plan(said({ config, chains }));
+  for (const action of found.verdict === 'change' ? found.actions : [])
+    if (action.kind === 'run' && action.script.text.includes('$c.fleet~')) host.run(action.script);
+  expect(lstatSync(host.path('/etc/nftables.conf')).isSymbolicLink()).toBe(true);
+  expect(readFileSync(host.path('/etc/own.nft'), 'utf8')).toContain('include');
 });

@@ -321,13 +321,32 @@ describe('a kubeconfig whose current context is another one', () => {
   });
 });
 
+const withKey = kubeconfigOf(['k3s-ansible', '10.0.0.1', 'T1VSUw==']);
+
 it.each([
-  ['gets', ''],
-  ['has', kubeconfigOf(['k3s-ansible', '10.0.0.1', 'T1VSUw=='])],
-])('warns of a kubeconfig that others can read and that %s the admin key', async (_how, text) => {
-  const local = { ...localOf(text), exposedMode: '0644' };
-  const plan = decided(k3sKubeconfigStep, { identities, remote: ours, local }, await hostWith());
-  expect(plan).toMatchObject({
-    warning: { code: 'KUBECONFIG_EXPOSED', message: expect.stringContaining(`${path} has mode 0644`) },
+  ['gets', '', true],
+  ['gets', '', false],
+  ['has', withKey, true],
+])('makes a kubeconfig private that %s the admin key, and says so', async (_how, text, isFixable) => {
+  const local = { ...localOf(text), exposure: { path, mode: '0644', isFixable } };
+  const [observed, host] = [{ identities, remote: ours, local }, await hostWith()];
+  expect(decided(k3sKubeconfigStep, observed, host)).toMatchObject({
+    actions: [{ kind: 'save', path, isPrivate: true }],
+    warning: {
+      code: 'KUBECONFIG_EXPOSED',
+      message: expect.stringContaining(`${path} has mode 0644: fleet takes`),
+    },
+  });
+  expect(settled(k3sKubeconfigStep, observed, host)).toMatchObject({
+    verdict: 'unchanged',
+    warning: undefined,
+  });
+});
+
+it('only warns of an exposed kubeconfig that it cannot change and need not write', async () => {
+  const local = { ...localOf(withKey), exposure: { path, mode: '0777', isFixable: false } };
+  expect(decided(k3sKubeconfigStep, { identities, remote: ours, local }, await hostWith())).toMatchObject({
+    verdict: 'unchanged',
+    warning: { code: 'KUBECONFIG_EXPOSED', fix: expect.stringContaining('chmod 600') },
   });
 });

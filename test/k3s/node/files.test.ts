@@ -510,7 +510,11 @@ describe('the summary of a change', () => {
 
   it.each([
     ['wrote config.yaml', text, ownSite(undefined)],
-    ['set the owner and mode of config.yaml', text, ownSite(text, '0644')],
+    [
+      'set the owner and mode of config.yaml',
+      `token: ${password}\n`,
+      ownSite(`token: ${password}\n`, '0644'),
+    ],
     ['recorded config.yaml as managed', text, ownSite(text)],
     ['removed config.yaml', '', ownSite(text, '0600', [text])],
   ])('is: %s', async (phrase, desired, observed) => {

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { Secret } from '../../../src/core/secret.ts';
 import type { AnyStep } from '../../../src/engine/step.ts';
+import type { FileAccess } from '../../../src/k3s/facts/file-access.ts';
 import type { InUse } from '../../../src/k3s/facts/in-use.ts';
 import type { Installation } from '../../../src/k3s/facts/installation.ts';
 import type { ServerData } from '../../../src/k3s/facts/server-data.ts';
@@ -83,6 +84,7 @@ describe('the token of a node', () => {
       on = 's2',
       nodes = {},
       from = source(fresh),
+      fileAccess = undefined as FileAccess | undefined,
       file = undefined as Secret | undefined,
       config = undefined as string | undefined,
       args = {},
@@ -96,6 +98,7 @@ describe('the token of a node', () => {
         inUse: running,
         source: from,
         file,
+        fileAccess,
         config: { text: config },
         ...newTokenFacts,
       },
@@ -134,6 +137,13 @@ describe('the token of a node', () => {
     const plan = await held({}, { nodes, file: new Secret(old) });
     expect(writtenBy(plan, '/etc/k3s-token')).toEqual({ text: `${full(fresh)}\n`, mode: '0600 root:root' });
     expect((await held({}, { nodes, file: new Secret(fresh) })).verdict).toBe('unchanged');
+  });
+
+  it('is written through the link of `token-file`, for its owner alone', async () => {
+    const nodes = { vars: { server_config_yaml: 'token-file: /etc/k3s-token\n' } };
+    const fileAccess = { target: '/srv/token', attributes: { mode: '0444', owner: 'ops', group: 'ops' } };
+    const plan = await held({}, { nodes, file: new Secret(old), fileAccess });
+    expect(writtenBy(plan, '/srv/token').mode).toBe('0400 ops:ops');
   });
 
   it('in the config.yaml of the node, which k3s prefers to its environment, is not changed', async () => {

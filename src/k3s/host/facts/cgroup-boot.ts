@@ -3,6 +3,7 @@ import { cgroupV1OrNone } from '../../../ansible/facts/host.ts';
 import { sh } from '../../../core/shell.ts';
 import type { Fact } from '../../../engine/fact.ts';
 import type { Answer } from '../../../ssh/connection.ts';
+import { type FileAccess, fileAccessScript, parseFileAccess } from '../../facts/file-access.ts';
 import { binaryPath } from '../../rules/paths.ts';
 
 /** Which cgroup controllers the kernel lacks, and where its command line can be changed. */
@@ -18,8 +19,9 @@ export interface CgroupBoot {
   readonly file: string | undefined;
   /** The content of `file`. */
   readonly line: string;
+  readonly access?: FileAccess;
   /** Ubuntu's staged boot files, which replace the current ones at the next boot. */
-  readonly pending?: { readonly file: string; readonly line: string };
+  readonly pending?: { readonly file: string; readonly line: string; readonly access?: FileAccess };
   /** With Arch on a Raspberry Pi, the command line is in a script for U-Boot that must be compiled (`mkscr`). */
   readonly ubootScript: string | undefined;
   /** The command line with which the kernel was started. */
@@ -65,9 +67,11 @@ for directory in /boot/firmware /boot; do
 done
 # These files often end without a newline.
 for f in "$named" /boot/firmware/current/cmdline.txt /boot/firmware/cmdline.txt /boot/cmdline.txt; do
-  if [ -f "$f" ] && ! grep -qi 'do not edit\\|has moved' "$f"; then echo "=file $f"; cat "$f"; echo; break; fi
+  if [ -f "$f" ] && ! grep -qi 'do not edit\\|has moved' "$f"; then printf '=access '; ${fileAccessScript(sh`"$f"`)}; echo "=file $f"; cat "$f"; echo; break; fi
 done
-if [ "$f" = /boot/firmware/current/cmdline.txt ] && [ -f ${pendingFile} ]; then printf '=pending %s\\n' "$(head -n 1 ${pendingFile})"; fi
+if [ "$f" = /boot/firmware/current/cmdline.txt ] && [ -f ${pendingFile} ]; then
+  printf '=pending %s\\n=access-pending ' "$(head -n 1 ${pendingFile})"; ${fileAccessScript(sh`${pendingFile}`)}
+fi
 for f in /boot/boot.txt; do if [ -f "$f" ]; then echo "=uboot $f"; fi; done
 if read -r line; then echo "=started $line"; fi < /proc/cmdline; true`,
   parse: parseCgroupBoot,
@@ -94,7 +98,10 @@ export function parseCgroupBoot(answer: Answer): CgroupBoot {
     hasK3s: after('=k3s') !== undefined,
     file: after('=file'),
     line: text.find((line) => line.trim() !== '')?.trim() ?? '',
-    pending: pending ? { file: pendingFile, line: pending } : undefined,
+    access: parseFileAccess(after('=access') ?? ''),
+    pending: pending
+      ? { file: pendingFile, line: pending, access: parseFileAccess(after('=access-pending') ?? '') }
+      : undefined,
     ubootScript: after('=uboot'),
     startedWith: after('=started') ?? '',
   };

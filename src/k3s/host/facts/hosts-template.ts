@@ -1,10 +1,11 @@
 import { sh } from '../../../core/shell.ts';
 import type { Fact } from '../../../engine/fact.ts';
+import { type FileAccess, fileAccessScript, parseFileAccess } from '../../facts/file-access.ts';
 
 /** cloud-init's template of /etc/hosts for this system. */
 export interface HostsTemplate {
   readonly path: string;
-  readonly mode: string;
+  readonly access: FileAccess;
   readonly text: string;
   /** Whether cloud-init writes /etc/hosts from it at each boot. */
   readonly isInUse: boolean;
@@ -30,11 +31,11 @@ value=$(for file in /etc/cloud/cloud.cfg /etc/cloud/cloud.cfg.d/*.cfg /var/lib/c
   [ ! -f "$file" ] || { cat "$file"; echo; }; done | sed -n ${setting} | tail -n 1)
 if [ -z "$value" ] && grep -q manage_etc_hosts /etc/hosts; then value=true; fi
 [ ! -e /etc/cloud/cloud-init.disabled ] || value=false
-echo "$template \${value:-false} $(stat -L -c %a "$template")"; cat "$template"`,
+echo "$template \${value:-false}"; ${fileAccessScript(sh`"$template"`)}; cat "$template"`,
   parse: ({ stdout }) => {
-    const [first = '', path, value = '', mode = ''] = /^(\S+) (\S+) (\d+)\n/.exec(stdout) ?? [];
+    const [first = '', path, value = '', access = ''] = /^(\S+) (\S+)\n(.*)\n/.exec(stdout) ?? [];
     if (path === undefined) return undefined;
     const isInUse = /^(?:true|yes|on|1|template)$/i.test(value);
-    return { path, mode: mode.padStart(4, '0'), text: stdout.slice(first.length), isInUse };
+    return { path, access: parseFileAccess(access), text: stdout.slice(first.length), isInUse };
   },
 };

@@ -1,5 +1,5 @@
-import { readFile, stat } from 'node:fs/promises';
-import { delimiter, join, resolve } from 'node:path';
+import { access, constants, readFile, realpath, stat } from 'node:fs/promises';
+import { delimiter, dirname, join, resolve } from 'node:path';
 import { FleetError } from '../../../core/errors.ts';
 import { expandHome, homeFolder } from '../../../core/local-system.ts';
 import { Secret } from '../../../core/secret.ts';
@@ -14,8 +14,16 @@ interface KubeconfigFile {
   readonly path: string;
   /** `undefined` if there is no such file yet. */
   readonly text: Secret | undefined;
-  /** The mode in octal, if it lets other users read the file. */
-  readonly exposedMode?: string;
+  /** Set if other users have access to the file, or else to its backup. */
+  readonly exposure?: Exposure | undefined;
+}
+
+export interface Exposure {
+  readonly path: string;
+  /** Octal. */
+  readonly mode: string;
+  /** Whether fleet can correct the mode of a file that needs no other change. */
+  readonly isFixable: boolean;
 }
 
 /** The file on the control node to which a context belongs. */
@@ -55,8 +63,9 @@ export function localOf(context: string, { files, path, text, ...more }: LocalKu
 
 /** The same files after one of them was saved. */
 export function withSaved(local: LocalKubeconfig, path: string, text: Secret | undefined): LocalKubeconfig {
-  const files = local.files?.map((file) => (file.path === path ? { ...file, text } : file));
-  return { ...local, ...(local.path === path ? { text } : {}), ...(files === undefined ? {} : { files }) };
+  const saved = { text, exposure: undefined };
+  const files = local.files?.map((file) => (file.path === path ? { ...file, ...saved } : file));
+  return { ...local, ...(local.path === path ? saved : {}), ...(files === undefined ? {} : { files }) };
 }
 
 /**
@@ -87,13 +96,34 @@ function hasCurrent(text: Secret | undefined): boolean {
   return text !== undefined && wholeKubeconfig(text.reveal()).current !== '';
 }
 
+async function exposureOf(path: string): Promise<Exposure | undefined> {
+  // Windows reports 0666 for every file.
+  if (process.platform === 'win32') return undefined;
+  for (const one of [path, `${path}.bak`]) {
+    const found = await stat(one).catch(() => undefined);
+    if (found?.isFile() !== true || (found.mode & 0o066) === 0) continue;
+    const mayReplace = await Promise.all([path, dirname(await realpath(path))].map(isWritable));
+    // A file system without modes, such as a Windows drive in WSL, shows every file as executable.
+    const hasModes = (found.mode & 0o100) === 0;
+    const isOwn = [0, found.uid].includes(process.getuid?.() ?? 0);
+    const mode = (found.mode & 0o777).toString(8).padStart(4, '0');
+    return { path: one, mode, isFixable: hasModes && isOwn && !mayReplace.includes(false) };
+  }
+  return undefined;
+}
+
+function isWritable(path: string): Promise<boolean> {
+  return access(path, constants.W_OK).then(
+    () => true,
+    () => false,
+  );
+}
+
 async function readKubeconfig(path: string): Promise<KubeconfigFile> {
   try {
     const text = new Secret(decodeWhole(await readFile(path)));
-    const mode = (await stat(path)).mode & 0o777;
-    // Windows reports 0666 for every file.
-    const isExposed = process.platform !== 'win32' && (mode & 0o044) !== 0;
-    return { path, text, ...(isExposed ? { exposedMode: mode.toString(8).padStart(4, '0') } : {}) };
+    const exposure = await exposureOf(path);
+    return { path, text, ...(exposure && { exposure }) };
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return { path, text: undefined };
     const problem =

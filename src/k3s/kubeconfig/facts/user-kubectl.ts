@@ -1,6 +1,7 @@
 import type { Secret } from '../../../core/secret.ts';
 import { type ShellScript, sh } from '../../../core/shell.ts';
 import type { Fact } from '../../../engine/fact.ts';
+import { type FileAccess, fileAccessScript, parseFileAccess } from '../../facts/file-access.ts';
 import { serverKubeconfig } from './kubeconfig.ts';
 
 /** The kubectl settings of a user on a server. */
@@ -13,6 +14,8 @@ export interface UserKubectl {
   readonly hasOtherClusters?: true;
   /** The text of ~/.bashrc. */
   readonly profile: string;
+  readonly configAccess?: FileAccess;
+  readonly profileAccess?: FileAccess;
 }
 
 /** `undefined` if there is no such user. */
@@ -25,9 +28,12 @@ if [ -e "$home/.kube/config" ]; then
   if grep -E '^[ -]*server:' "$home/.kube/config" | grep -Eqv '//(127\\.0\\.0\\.1|\\[::1\\]):'; then others=others; fi
   echo "\${sum%% *} $others"
 else echo; fi
+${fileAccessScript(sh`"$home/.kube/config"`)}
+${fileAccessScript(sh`"$home/.bashrc"`)}
 cat "$home/.bashrc" 2> /dev/null; true`,
     parse: ({ stdout }) => {
-      const [group = '', home, config = '', ...profile] = stdout.split('\n');
+      const [group = '', home, config = '', configAccess = '', profileAccess = '', ...profile] =
+        stdout.split('\n');
       if (home === undefined || home === '') return undefined;
       const [configSha256 = '', others] = config.split(' ');
       return {
@@ -36,6 +42,8 @@ cat "$home/.bashrc" 2> /dev/null; true`,
         configSha256,
         ...(others === 'others' ? { hasOtherClusters: true } : {}),
         profile: profile.join('\n'),
+        configAccess: parseFileAccess(configAccess),
+        profileAccess: parseFileAccess(profileAccess),
       };
     },
   };

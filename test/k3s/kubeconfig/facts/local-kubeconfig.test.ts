@@ -48,7 +48,17 @@ describe('of several files', () => {
   ])('one with mode %s is exposed as %s', async (mode, exposed) => {
     const path = file(mode, configOf('lab'));
     chmodSync(path, mode);
-    expect((await localKubeconfig([work, path], 'lab').read()).exposedMode).toBe(exposed);
+    expect((await localKubeconfig([work, path], 'lab').read()).exposure?.mode).toBe(exposed);
+  });
+
+  it.skipIf(process.platform === 'win32').each([
+    ['0644', true],
+    ['0777', false],
+  ])('a backup with mode %s exposes a private one; fleet can correct that: %s', async (mode, isFixable) => {
+    const [path, backup] = [file(`with-${mode}`, configOf('lab')), file(`with-${mode}.bak`, '')];
+    chmodSync(path, '0600');
+    chmodSync(backup, mode);
+    expect((await localKubeconfig([path], 'lab').read()).exposure).toEqual({ path: backup, mode, isFixable });
   });
 
   it('a current context counts only where it is in another file', async () => {
