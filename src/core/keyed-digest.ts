@@ -9,11 +9,17 @@ export function newSalt(): string {
   return randomBytes(16).toString('hex');
 }
 
+export interface Digests {
+  /** Set while there is no key. The text of a digest must then have no secret: this masks those that the run knows. */
+  readonly mask?: ((text: string) => string) | undefined;
+  of(text: string, secrets: readonly string[]): string;
+}
+
 /**
  * Digests of data with secrets, for files that others may read. Only digests with the same salt and key can be compared.
  * The secrets in the data are a part of the key, so that nobody can test guesses of them quickly.
  */
-export class KeyedDigests {
+export class KeyedDigests implements Digests {
   readonly #keys = new Map<string, Buffer>();
 
   /**

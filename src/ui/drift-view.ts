@@ -42,8 +42,8 @@ export function driftsView(all: readonly ClusterDrift[], left: readonly string[]
 function lastCheckText({ lastLook, inventoryChanged, new: added }: ClusterDrift): string {
   if (lastLook === undefined) return ' (first check)';
   const last = `last check ${lastLook.slice(0, 16).replace('T', ' ')} UTC`;
-  if (added.length === 0) return ` (${last})`;
-  return ` (${last}; the inventory has ${inventoryChanged === true ? '' : 'not '}changed since)`;
+  if (added.length === 0 || inventoryChanged === undefined) return ` (${last})`;
+  return ` (${last}; the inventory has ${inventoryChanged ? '' : 'not '}changed since)`;
 }
 
 /** The same difference on several hosts is one line. */

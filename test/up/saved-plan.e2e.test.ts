@@ -2,6 +2,9 @@ import { copyFile, mkdir, readFile, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
+import { Redactor } from '../../src/core/secret.ts';
+import { ClusterDigests } from '../../src/gitops/cluster-digests.ts';
+import { readPlan } from '../../src/gitops/saved-plan/format.ts';
 import { testedReleases } from '../fleet/k3s-artifacts.ts';
 import { variant } from '../fleet/variants.ts';
 import { type Ended, endedAs } from './fleet-cli.ts';
@@ -109,6 +112,20 @@ describe('a server and an agent', () => {
     test('it does not fit a second time', async () => {
       expect(await refused()).toContain('nothing is left to change');
     });
+  });
+
+  test("without a token in the inventory, the key of the digests is the servers' token", async () => {
+    const changed = { token: null, registries_config_yaml: registries('Another-9f3') };
+    await want(changed);
+    await save();
+    const { salt, clusters } = await readPlan(path.join(lab.cli.folder, 'lab.plan'));
+    const token = (await on(lab, 'server-1', 'cat /var/lib/rancher/k3s/server/token')).split(':').at(-1);
+    const run = { digestKey: '', serverToken: () => token, redactor: new Redactor() };
+    expect(clusters[0]?.tokenDigest).toBe(new ClusterDigests(salt, run).of('', []));
+    await fits();
+    await want({ ...changed, registries_config_yaml: registries('Another-8e2') });
+    expect(await refused()).toContain('Private registries');
+    await want();
   });
 
   describe('with the plan of an upgrade', { ...variant }, () => {

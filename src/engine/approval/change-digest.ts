@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
-import type { KeyedDigests } from '../../core/keyed-digest.ts';
-import { reveal, Secret } from '../../core/secret.ts';
+import { maskSecretArguments } from '../../core/given-secrets.ts';
+import type { Digests } from '../../core/keyed-digest.ts';
+import { reveal, Secret, withHiddenParts } from '../../core/secret.ts';
 import type { Action } from '../action.ts';
 import { describeAction } from '../actions/action-text.ts';
 import type { Task } from '../play.ts';
@@ -22,11 +23,11 @@ interface DigestedTask {
 
 /**
  * Digests of a change's effect on its host, secrets included: two plans with equal digests make the same changes. Reasons, scripts and
- * paths of the control node do not count, because they can vary without affecting the host.
+ * paths of the control node do not count, because they can vary without affecting the host. Without a key, secrets do not count either.
  * @returns `undefined` for a change that only writes files of the control node
  */
 export function changeDigests(
-  digests: KeyedDigests,
+  digests: Digests,
   { task, secrets = [] }: DigestedTask,
   { actions, diff = [], replaces }: AnyChange,
 ): ChangeDigests | undefined {
@@ -40,7 +41,19 @@ export function changeDigests(
     action.kind === 'write' ? [action.comparedAs ?? action.content] : [],
   );
   const isHidden = task.noLog || task.diff === false;
+  const { mask } = digests;
   const digestWith = (nameOf: (action: Action) => unknown): string => {
+    if (mask !== undefined) {
+      const hide = (text: string): string =>
+        mask(String(withHiddenParts(maskSecretArguments(text, secrets, 'outside'))));
+      // A step that has a diff leaves out of it what must not be seen.
+      const texts =
+        diff.length > 0
+          ? diff.flatMap(({ subject, before = '', after = '' }) => [subject, before, after])
+          : onHost.map(publicContentOf);
+      const shown = isHidden ? [] : [JSON.stringify(onHost.map(nameOf)), ...texts];
+      return digests.of(JSON.stringify(shown.map(hide)), []);
+    }
     const text = JSON.stringify([
       onHost.map((action) => withContent(action, nameOf(action))),
       diff.map(({ subject, before, after }) => [subject, before ?? null, after ?? null]),
@@ -50,6 +63,20 @@ export function changeDigests(
     return digests.of(text, isHidden ? [text] : [...secrets, ...contents].flatMap(partsOf));
   };
   return { digest: digestWith(describeAction), identity: digestWith(fieldsOf) };
+}
+
+/** Without the checksums of files, which may contain secrets: the lines of `sha256sum`, and that of a private upload. */
+function publicContentOf(action: Action): string {
+  if (action.kind === 'upload') {
+    const { source, mode } = action;
+    if (source.from === 'release') return source.url;
+    return (Number.parseInt(mode, 8) & 0o004) === 0 ? '' : (source.sha256 ?? '');
+  }
+  if (action.kind !== 'write') return '';
+  const content = action.comparedAs ?? action.content;
+  if (content instanceof Uint8Array) return '';
+  if (typeof content === 'object' && 'fact' in content) return content.fact.key;
+  return String(content).replace(/^[0-9a-f]{64} {2}/gm, '');
 }
 
 function partsOf(value: unknown): readonly string[] {

@@ -1,5 +1,5 @@
 import type { FleetError } from '../../core/errors.ts';
-import type { KeyedDigests } from '../../core/keyed-digest.ts';
+import type { Digests } from '../../core/keyed-digest.ts';
 import type { Secret } from '../../core/secret.ts';
 import type { Approval } from '../approval/approval.ts';
 import type { SummarizeChange } from '../change-summary.ts';
@@ -71,7 +71,7 @@ export interface TaskOptions {
   /** Allows the actions with `deletesData`: the user has confirmed that deletion, or has written the playbook. */
   readonly mayDeleteData?: boolean;
   /** Marks each planned change with a digest, so that plans can be compared. */
-  readonly digests?: KeyedDigests;
+  readonly digests?: Digests;
   /** Describes changes for plans and logs. Without it, they show the names of the tasks. */
   readonly summarize?: SummarizeChange;
   /** Decrypts vault text that a step finds on the control node. */

@@ -15,8 +15,7 @@ import { loadCluster } from '../../k3s/load/load-cluster.ts';
 import type { OperationContext } from '../../k3s/operation/context.ts';
 import type { LoadedCluster } from '../../k3s/operation/loaded-cluster.ts';
 import type { ClusterDrift } from './cluster-drift.ts';
-import { compareWithBaseline } from './compare.ts';
-import { detectDrift, isSameCluster, type PrepareOptions, prepareDrift } from './detect.ts';
+import { driftSince, isSameCluster, type PrepareOptions, prepareDrift } from './detect.ts';
 import { type Baseline, driftFolder, foreignReportError, readReport, writeReport } from './report-file.ts';
 
 export interface DriftOptions {
@@ -49,7 +48,7 @@ export async function checkDrift(
   const target = await prepareDrift(loaded, { name, salt, forks }, context);
   if (others.length > 0) throw foreignReportError(path, report, [name], true);
   if (last !== undefined && !isSameCluster(last, target)) throw foreignReportError(path, report, [name]);
-  const { drift, next } = compareWithBaseline(last, await detectDrift(target, context));
+  const { drift, next } = await driftSince(last, target, context);
   return { drift, saveBaseline: () => writeReport(path, { salt, clusters: [next] }) };
 }
 
@@ -80,10 +79,7 @@ export function driftOfMember({
   return async ({ member: { name }, inventory }, context) => {
     const target = await prepareDrift(await loadCluster(inventory, context), { ...options, name }, context);
     const isSame = last && isSameCluster(last, target);
-    const { drift, next } = compareWithBaseline(
-      isSame ? last : undefined,
-      await detectDrift(target, context),
-    );
+    const { drift, next } = await driftSince(isSame ? last : undefined, target, context);
     const [error] = drift.errors;
     return {
       status: error === undefined ? 'unchanged' : 'failed',

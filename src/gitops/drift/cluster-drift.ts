@@ -19,7 +19,7 @@ export interface ClusterDrift {
   readonly cluster: string;
   /** The time of the previous check, UTC in ISO 8601. Absent for the first one. */
   readonly lastLook?: string;
-  /** Whether the settings of the cluster in the inventory have changed since the previous check. */
+  /** Whether the settings of the cluster in the inventory have changed since the previous check. Absent if that is unknown. */
   readonly inventoryChanged?: boolean;
   readonly new: readonly DriftItem[];
   readonly known: readonly DriftItem[];

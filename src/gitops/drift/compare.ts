@@ -11,6 +11,8 @@ export interface FoundItem extends Decision {
 
 /** The result of one check of a cluster. */
 export interface DriftCheck extends Omit<Baseline, 'drift'> {
+  /** The inventory has no token. */
+  readonly isKeyOfServers?: boolean;
   readonly found: readonly FoundItem[];
   /** Whether a difference that was not found again is resolved: its host may have been unreachable. */
   readonly isOver: (item: Decision) => boolean;
@@ -21,7 +23,7 @@ export interface DriftCheck extends Omit<Baseline, 'drift'> {
 /** Classifies drift as new, known or gone. @returns the drift and the next baseline */
 export function compareWithBaseline(
   last: Baseline | undefined,
-  { found, isOver, errors, warnings = [], ...now }: DriftCheck,
+  { found, isOver, errors, warnings = [], isKeyOfServers = false, ...now }: DriftCheck,
 ): { readonly drift: ClusterDrift; readonly next: Baseline } {
   const before = last?.drift ?? [];
   // A different token or fleet version changes every digest, even without a change on the hosts.
@@ -37,13 +39,18 @@ export function compareWithBaseline(
   const foundKeys = new Set(found.map(decisionKey));
   const left = before.filter((item) => !foundKeys.has(decisionKey(item)));
   const unseen = left.filter((item) => !isOver(item));
+  // Without a key no digest of a secret is kept: one from an earlier version may have no key either.
+  const kept =
+    now.key === '' && !hasSameDigests ? unseen.map(({ digest: _digest, ...item }) => item) : unseen;
   const isNew = (item: Decision): boolean => changed.has(decisionKey(item));
+  // The settings can be compared only with one key. Another key shows a changed inventory only if the inventory has it.
+  const isComparable = !isKeyOfServers || (now.key !== '' && last?.key === now.key);
   return {
     drift: {
       cluster: now.name,
-      ...(last === undefined
-        ? {}
-        : { lastLook: last.at, inventoryChanged: last.settings !== now.settings || last.key !== now.key }),
+      ...(last && { lastLook: last.at }),
+      ...(last &&
+        isComparable && { inventoryChanged: last.settings !== now.settings || last.key !== now.key }),
       new: dated.filter(isNew).map(shown),
       known: dated.filter((item) => !isNew(item)).map(shown),
       gone: left.filter(isOver).map(shown),
@@ -51,7 +58,7 @@ export function compareWithBaseline(
       errors,
       ...(warnings.length === 0 ? {} : { warnings }),
     },
-    next: { ...now, drift: [...dated.map(({ because: _because, ...item }) => item), ...unseen] },
+    next: { ...now, drift: [...dated.map(({ because: _because, ...item }) => item), ...kept] },
   };
 }
 

@@ -15,16 +15,17 @@ import { type ClusterRun, prepareClusterRun } from '../../k3s/operation/cluster-
 import { Interrupted, type OperationContext } from '../../k3s/operation/context.ts';
 import type { LoadedCluster } from '../../k3s/operation/loaded-cluster.ts';
 import { planRun } from '../../k3s/operation/run.ts';
+import { ClusterDigests } from '../cluster-digests.ts';
 import { decisionKey } from '../decision-key.ts';
-import type { DriftCheck, FoundItem } from './compare.ts';
+import { compareWithBaseline, type DriftCheck, type FoundItem } from './compare.ts';
 import type { Baseline } from './report-file.ts';
 
 /** A cluster whose plan is prepared, before any connection. */
 export interface DriftTarget {
   readonly loaded: LoadedCluster;
   readonly run: ClusterRun;
-  readonly digests: KeyedDigests;
-  /** How the report identifies the cluster. */
+  readonly digests: ClusterDigests;
+  /** How the report identifies the cluster. `key` and `settings` lack the servers' token, which only the plan reads. */
   readonly about: Omit<Baseline, 'drift' | 'at'>;
 }
 
@@ -50,7 +51,7 @@ export async function prepareDrift(
     context,
   );
   const cluster = wholeCluster(loaded.fleet, loaded.cluster());
-  const digests = new KeyedDigests(salt, run.digestKey);
+  const digests = new ClusterDigests(salt, run);
   const [first] = cluster.nodes;
   const settings = inputsOf(cluster, String(first?.vars.get('inventory_dir') ?? '.'), undefined, checkout);
   const machines = cluster.nodes.flatMap((host) => machineOf(host, ''));
@@ -61,9 +62,9 @@ export async function prepareDrift(
     about: {
       name,
       fleet: version,
-      key: digests.of('token', []),
+      key: digests.ofInventory.of('token', []),
       // The hash counts as a secret, because a guessed password could be tested against it.
-      settings: digests.of('settings', [settings]),
+      settings: digests.ofInventory.of('settings', [settings]),
       machines: machines.map(({ key }) => publicDigests(salt).of(key, [])),
     },
   };
@@ -86,8 +87,30 @@ export function isSameCluster(
   return hasToken || last.machines.some((machine) => about.machines.includes(machine));
 }
 
-/** Plans what `fleet up` would change, and changes nothing. Unreachable hosts are left out. */
-export async function detectDrift(
+/** Plans what `fleet up` would change, and compares that with the last check. Changes nothing. Unreachable hosts are left out. */
+export async function driftSince(
+  last: Baseline | undefined,
+  target: DriftTarget,
+  context: OperationContext,
+): Promise<ReturnType<typeof compareWithBaseline>> {
+  const now = await detectDrift(target, context);
+  const { digests, about } = target;
+  // An earlier version has stored the digests of an inventory without a token as they are.
+  return compareWithBaseline(last?.key === about.key ? withServerToken(last, digests) : last, now);
+}
+
+function withServerToken(last: Baseline, digests: ClusterDigests): Baseline {
+  return {
+    ...last,
+    key: digests.withServerToken(last.key),
+    settings: digests.withServerToken(last.settings),
+    drift: last.drift.map((item) =>
+      item.digest === undefined ? item : { ...item, digest: digests.withServerToken(item.digest) },
+    ),
+  };
+}
+
+async function detectDrift(
   { loaded, run, digests, about }: DriftTarget,
   context: OperationContext,
 ): Promise<DriftCheck> {
@@ -100,6 +123,9 @@ export async function detectDrift(
   const found = foundIn(events);
   return {
     ...about,
+    key: digests.mask === undefined ? digests.withServerToken(about.key) : '',
+    settings: digests.mask === undefined ? digests.withServerToken(about.settings) : '',
+    isKeyOfServers: run.digestKey === '',
     at: new Date().toISOString(),
     found,
     isOver: resolvedIn(events, { nodes, checked, errors }),

@@ -38,7 +38,7 @@ export const baselineSchema = Type.Object({
   /** The fleet version of the check: another version may describe the same change differently. */
   fleet: Type.String(),
   at: time,
-  /** Digests of its token and of its settings. */
+  /** Digests of its token and of its settings. Empty if no token was known: the other digests then cover no secret. */
   key: Type.String(),
   settings: Type.String(),
   /** A digest for each machine, which identifies the cluster. */

@@ -28,7 +28,12 @@ export function differencesFrom(saved: PlannedCluster, now: PlannedCluster): rea
         ),
       ),
     ].map(oneLine);
-  if (saved.tokenDigest !== now.tokenDigest) return ['the token in the inventory has changed'];
+  if (saved.tokenDigest !== now.tokenDigest)
+    return [
+      now.tokenDigest === ''
+        ? "neither the inventory nor a reachable server has the cluster's token"
+        : "the cluster's token has changed",
+    ];
   // A plan of format 1 has no identities.
   const hasIdentities = saved.events.some(
     (event) => event.kind === 'task-finished' && event.identity !== undefined,

@@ -22,7 +22,7 @@ export const planStale = declareError('PLAN_STALE', {
   },
   fix: revertOrPlanAgain,
   example: {
-    differences: ['the token in the inventory has changed'],
+    differences: ["the cluster's token has changed"],
     planCommand: 'fleet plan --inventory inventory.yml --out lab.plan',
   },
 });

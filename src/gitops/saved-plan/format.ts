@@ -23,7 +23,7 @@ export const clusterSchema = Type.Object({
   name: Type.String(),
   /** As `--output json` prints them, with digests. */
   events: Type.Array(Type.Object({ kind: Type.String(), at: Type.String(), sequence: Type.Integer() })),
-  /** A digest that shows whether the token, the key of all digests, is the same. */
+  /** A digest that shows whether the token, the key of all digests, is the same. Empty if there was none: the digests then cover no secret. */
   tokenDigest: Type.String(),
   /** Digests of the host variables; only if some tasks are known only after apply. */
   variableDigests: Type.Optional(Type.Record(Type.String(), Type.String())),

@@ -1,5 +1,5 @@
 import { FleetError } from '../../core/errors.ts';
-import { KeyedDigests, newSalt } from '../../core/keyed-digest.ts';
+import { type Digests, newSalt } from '../../core/keyed-digest.ts';
 import { oneLine } from '../../core/wording.ts';
 import { decisionsOf } from '../../engine/approval/decisions.ts';
 import type { StampedEvent } from '../../engine/event.ts';
@@ -9,6 +9,7 @@ import type { LoadedCluster } from '../../k3s/operation/loaded-cluster.ts';
 import { planRun, type RunOutcome, verifyAndApply } from '../../k3s/operation/run.ts';
 import { prepareUp, type UpOptions } from '../../k3s/up/up.ts';
 import { applyUntilUsable, type UpOutcome } from '../../k3s/up/usable-cluster.ts';
+import { ClusterDigests } from '../cluster-digests.ts';
 import { differencesFrom } from './compare.ts';
 import { planNotSaved, planStale } from './error-codes.ts';
 import { type PlannedCluster, type PlanOptions, planCommand, type SavedPlan, writePlan } from './format.ts';
@@ -53,7 +54,7 @@ export async function planWithDigests(
   context: OperationContext,
 ): Promise<{ readonly outcome: RunOutcome; readonly name: string; readonly planned?: PlannedCluster }> {
   const run = await prepareUp(loaded, 'plan', options, context);
-  const digests = new KeyedDigests(options.salt, run.digestKey);
+  const digests = new ClusterDigests(options.salt, run);
   const outcome = await planRun({ ...run, digests }, context);
   const isComplete = outcome.status === 'unchanged' || outcome.status === 'would-change';
   return {
@@ -66,16 +67,23 @@ export async function planWithDigests(
 /** @param saved the plan that this one is compared with */
 export function plannedCluster(
   run: ClusterRun,
-  digests: KeyedDigests,
+  digests: Digests,
   events: readonly StampedEvent[],
   saved?: PlannedCluster,
 ): PlannedCluster {
   const hasUndecided = decisionsOf(saved?.events ?? events).some(({ digest }) => digest === undefined);
   return {
-    tokenDigest: digests.of('', []),
+    tokenDigest: digests.mask === undefined ? digests.of('', []) : '',
     events,
     ...(hasUndecided ? { variableDigests: digestsOfVariables(run, digests) } : {}),
   };
+}
+
+/** The digests that a saved plan can be compared with. The servers' token counts only if it did when the plan was saved. */
+export function digestsLike({ tokenDigest }: PlannedCluster, salt: string, run: ClusterRun): Digests {
+  if (tokenDigest === '') return new ClusterDigests(salt, { ...run, serverToken: () => undefined });
+  const digests = new ClusterDigests(salt, run);
+  return tokenDigest === digests.ofInventory.of('', []) ? digests.ofInventory : digests;
 }
 
 /** Plans again, and applies the plan if it does the same as the saved one. @throws FleetError PLAN_STALE */
@@ -86,7 +94,7 @@ export async function applySavedPlan(
 ): Promise<UpOutcome> {
   const { saved, salt, file } = options;
   const run = await prepareUp(loaded, 'up', options, context);
-  const digests = new KeyedDigests(salt, run.digestKey);
+  const digests = digestsLike(saved, salt, run);
   const verify = (events: readonly StampedEvent[]): void => {
     const differences = differencesFrom(saved, plannedCluster(run, digests, events, saved));
     if (differences.length > 0) throw stale(differences, file);

@@ -1,6 +1,6 @@
 import { controlPaths, writtenSetting } from '../../clusters/inputs.ts';
-import type { KeyedDigests } from '../../core/keyed-digest.ts';
-import { secretsIn, withSecretsRevealed } from '../../core/secret.ts';
+import type { Digests } from '../../core/keyed-digest.ts';
+import { secretsIn, withSecretsAs, withSecretsRevealed } from '../../core/secret.ts';
 import { jsonText } from '../../core/whole-number.ts';
 import { allVariables } from '../../k3s/inventory/variables.ts';
 import type { ClusterRun } from '../../k3s/operation/cluster-run.ts';
@@ -14,7 +14,7 @@ const nodeVariables = allVariables()
 /** One digest per variable, over all hosts. They detect changes that affect only tasks which are known after apply. */
 export function digestsOfVariables(
   { fleet, plays, leaders = [] }: ClusterRun,
-  digests: KeyedDigests,
+  digests: Digests,
 ): Readonly<Record<string, string>> {
   const names = new Set([...leaders, ...plays.flatMap(({ hosts }) => hosts.map(({ name }) => name))]);
   const hosts = [...names].sort().flatMap((name) => fleet.hosts.get(name) ?? []);
@@ -23,9 +23,14 @@ export function digestsOfVariables(
       const values = hosts
         .filter(({ vars }) => vars.has(variable))
         .map((host) => [host.name, writtenSetting(host, variable)]);
-      const secrets = secretsIn(values).flatMap(({ parts }) => parts);
-      const text = jsonText(withSecretsRevealed(values));
-      return values.length === 0 ? [] : [[variable, digests.of(text, secrets)]];
+      return values.length === 0 ? [] : [[variable, digestOf(values, digests)]];
     }),
   );
+}
+
+function digestOf(values: unknown, digests: Digests): string {
+  if (digests.mask !== undefined)
+    return digests.of(digests.mask(jsonText(withSecretsAs(values, String))), []);
+  const secrets = secretsIn(values).flatMap(({ parts }) => parts);
+  return digests.of(jsonText(withSecretsRevealed(values)), secrets);
 }

@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
 import { FleetError, type Problem } from '../../core/errors.ts';
 import { userName } from '../../core/local-system.ts';
-import type { Redactor } from '../../core/secret.ts';
+import type { Redactor, Secret } from '../../core/secret.ts';
 import { type Approval, notPlanned } from '../../engine/approval/approval.ts';
 import { originOf } from '../../engine/event.ts';
 import type { Fact } from '../../engine/fact.ts';
@@ -63,6 +63,10 @@ export class HistoryRecorder implements RunRecorder {
 
   constructor(private readonly options: RecorderOptions) {
     this.hosts = options.hosts;
+  }
+
+  get serverToken(): Secret | undefined {
+    return this.options.keeper.token;
   }
 
   factsOf(host: string): readonly Fact<unknown>[] {

@@ -1,4 +1,5 @@
 import { FleetError, type Problem } from '../../core/errors.ts';
+import type { Secret } from '../../core/secret.ts';
 import type { Fact } from '../../engine/fact.ts';
 import type { RolloutRun } from '../../engine/waves.ts';
 import type { ServerIdentity } from '../facts/server-identity.ts';
@@ -30,6 +31,11 @@ export class RecordKeeper {
   #identity: ClusterIdentity = identifyCluster(new Map());
 
   constructor(private readonly options: KeeperOptions) {}
+
+  /** As last read, from the first server that has the cluster's data. */
+  get token(): Secret | undefined {
+    return this.#identity.servers.find(({ state, token }) => state === 'current' && token)?.token;
+  }
 
   factOf(host: string): Fact<ServerIdentity> | undefined {
     return this.options.facts.get(host);

@@ -11,6 +11,7 @@ import { ignoredInput } from '../inventory/input-check.ts';
 import { isInputName, type OperationInputs } from '../inventory/operation-inputs.ts';
 import { settingsOf } from '../inventory/settings.ts';
 import type { TestRequest } from '../network/probe/pod-network-test.ts';
+import { passwordOf } from '../rules/membership.ts';
 import { note, type OperationContext, warn } from './context.ts';
 import { withInventoryPlace } from './inventory-place.ts';
 import {
@@ -30,8 +31,10 @@ export interface ClusterRun extends PlaybookRun {
   /** The value of `cluster_context`, which `--confirm` accepts too. */
   readonly clusterContext: string;
   readonly shownName: LoadedCluster['shownName'];
-  /** The key of its `KeyedDigests`: the token, or empty if the inventory has none. */
+  /** The key of its digests: the token, or empty if the inventory has none. */
   readonly digestKey: string;
+  /** The key otherwise, once the run has queried the servers: their token without the hash of the CA, which may be rotated. */
+  readonly serverToken: () => string | undefined;
   /** A server, if the inventory has one. */
   readonly firstNode: HostView;
   /** For the servers and the selected agents; `undefined` if the test is off. */
@@ -78,14 +81,19 @@ export async function prepareClusterRun(
     const step = steps.stepNamed(error.step ?? '');
     return host === undefined ? error : withInventoryPlace(error, { host, role, step, command });
   };
+  const recorded = recordedRun(run, loaded, { bundled: playbook, activity }, options, context);
   return {
-    ...recordedRun(run, loaded, { bundled: playbook, activity }, options, context),
+    ...recorded,
     plays: run.plays.map((play) => ({ ...play, explain })),
     cluster: name,
     clusterName: name,
     clusterContext: settings.clusterContext,
     shownName: loaded.shownName,
     digestKey: settings.token?.reveal() ?? '',
+    serverToken: () => {
+      const token = recorded.recorder?.serverToken;
+      return token && passwordOf(token);
+    },
     firstNode: viewOf(firstNodeOf(cluster), loaded.fleet),
     podNetwork: podNetworkRequest(cluster, loaded.fleet, [
       ...new Set([...cluster.servers, ...selectedNodes(loaded)]),

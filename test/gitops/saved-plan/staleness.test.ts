@@ -47,7 +47,7 @@ test.each<[string, object, StampedEvent[], RegExp[]]>([
     installation,
     [/: extra_agent_args$/],
   ],
-  ['the token', { token: 'another-token-8Jk' }, installation, [/^the token in the inventory has changed$/]],
+  ['the token', { token: 'another-token-8Jk' }, installation, [/^the cluster's token has changed$/]],
   ['one more task', {}, [...installation, task('Time zone', { digest: 'a' })], [/^new: Time zone \(a1\)$/]],
   ['the order of work', {}, [waves('a2', 'a1'), undecided], [/different order: join a2; then join a1/]],
 ])('a saved plan is compared after a change of %s', async (_what, vars, events, differences) => {
