@@ -1,3 +1,4 @@
+import { removeTemporaryFiles } from '../core/remove-at-exit.ts';
 import { exit } from './exit-codes.ts';
 
 // A closed terminal (SIGHUP), a cancelled CI job (SIGTERM) and Windows' Ctrl-Break count as Ctrl-C.
@@ -19,6 +20,7 @@ export function listenForInterrupts(...steps: readonly (() => void)[]): () => vo
     }
     // The live view hides the cursor, and no cleanup runs after this.
     if (process.stderr.isTTY === true) process.stderr.write(`${SHOW_CURSOR}\n`);
+    removeTemporaryFiles();
     process.exit(exit.interrupted);
   };
   for (const name of signals) process.on(name, onSignal);
