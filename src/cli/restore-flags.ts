@@ -1,5 +1,6 @@
 import { readNamedFile } from '../core/readable.ts';
 import { Secret } from '../core/secret.ts';
+import { quote } from '../core/shell.ts';
 import type { RestoreOptions } from '../k3s/snapshots/restore.ts';
 import type { TokenKeys } from '../k3s/snapshots/sealed-token.ts';
 import type { Invocation } from './command.ts';
@@ -16,6 +17,34 @@ export function restoreOptions(invocation: Invocation): RestoreOptions {
   };
 }
 
+export function encryptsSnapshot({ flags }: Pick<Invocation, 'flags'>): boolean {
+  return flags.has('encrypt') || !flags.has('noEncrypt');
+}
+
+/**
+ * The command that restores a downloaded snapshot, with the inventory and the key of the download. fleet knows only the public
+ * key of a recipient, so the private one is a placeholder.
+ * @param needsKey whether the snapshot or its token file is encrypted
+ */
+export function restoreCommand(
+  { flags, settings }: Pick<Invocation, 'flags' | 'settings'>,
+  path: string,
+  needsKey: boolean,
+): string {
+  const flag = (name: string, value: string | undefined): string[] => (value === undefined ? [] : [name, value]);
+  const key =
+    flags.list('recipient').length > 0
+      ? flag('--identity', 'KEY_FILE')
+      : flag('--passphrase-file', flags.text('passphraseFile'));
+  const words = [
+    path.startsWith('-') ? `./${path}` : path,
+    ...settings.inventory.flatMap((source) => flag('-i', source)),
+    ...flag('--cluster', settings.cluster),
+    ...(needsKey ? key : []),
+  ];
+  return `fleet snapshot restore ${words.map(quote).join(' ')}`;
+}
+
 /** The passphrase comes from --passphrase-file, from FLEET_SNAPSHOT_PASSPHRASE, or from the terminal. */
 export function tokenKeys({ flags, console }: Invocation): TokenKeys {
   const read = async (sealedFile?: string): Promise<Secret | undefined> => {
@@ -29,7 +58,7 @@ export function tokenKeys({ flags, console }: Invocation): TokenKeys {
     if (sealedFile !== undefined) return new Secret(await askSecret(`Passphrase of ${sealedFile}`));
     for (;;) {
       const typed = await askSecret(
-        `Passphrase for the ${flags.has('encrypt') ? 'snapshot' : 'token of the cluster'}`,
+        `Passphrase for the ${encryptsSnapshot({ flags }) ? 'snapshot' : 'token of the cluster'}`,
       );
       if (typed !== '' && typed === (await askSecret('The same passphrase again'))) return new Secret(typed);
       console.note('The passphrases do not match, or are empty.');

@@ -65,7 +65,7 @@ test.skipIf(realReleases() === undefined)(
     const restore = ['snapshot', 'restore', snapshot, ...confirmed];
     expect((await lab.cli.run(restore, { expect: 64 })).stderr).toContain(renameServerFolder);
     const env = { FLEET_SNAPSHOT_PASSPHRASE: 'correct horse battery staple' };
-    await lab.cli.run(['snapshot', 'get', snapshot], { expect: 0, env });
+    await lab.cli.run(['snapshot', 'get', snapshot, '--no-encrypt'], { expect: 0, env });
     await lab.cli.run(['stop', '--yes'], { expect: 0 });
     for (const server of lab.nodes.servers) await on(lab, server, rename);
     expect((await lab.cli.run(restore, { expect: 64, env })).stderr).toContain('all servers but server-1');

@@ -91,8 +91,9 @@ describe('a hardened server', () => {
     const name =
       (await lab.cli.run(['snapshot', 'save'], { expect: 0 })).stdout.trim().split('\n').at(-1) ?? '';
     const get = ['snapshot', 'get', name, '--recipient', await identityToRecipient(identity)];
-    expect((await lab.cli.run(get, { expect: 0 })).stderr).toContain('The snapshot is not encrypted');
-    backup = (await lab.cli.run([...get, '--to', 'backup', '--encrypt'], { expect: 0 })).stdout.trim();
+    const plain = await lab.cli.run([...get, '--no-encrypt'], { expect: 0 });
+    expect(plain.stderr).toContain('The snapshot is not encrypted');
+    backup = (await lab.cli.run([...get, '--to', 'backup'], { expect: 0 })).stdout.trim();
     expect(await readdir(path.join(lab.cli.folder, 'backup'))).toEqual([`${name}.age`, `${name}.token.age`]);
     expect((await readFile(path.join(lab.cli.folder, backup))).includes('backed-up')).toBe(false);
     await onServer(`rm /var/lib/rancher/k3s/server/db/snapshots/${name}`);

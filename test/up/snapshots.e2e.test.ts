@@ -62,7 +62,7 @@ describe('three servers and an agent', () => {
     expect(refused.code).not.toBe(0);
     expect(refused.stderr).toContain('--passphrase-file');
 
-    await lab.cli.run(['snapshot', 'get', saved, '--to', 'backup'], {
+    await lab.cli.run(['snapshot', 'get', saved, '--to', 'backup', '--no-encrypt'], {
       env: { FLEET_SNAPSHOT_PASSPHRASE: passphrase },
       expect: 0,
     });

@@ -63,7 +63,7 @@ describe('one server on SQLite and an agent', () => {
     expect(saved).toMatch(/^nightly-server-1-\d+\.sqlite\.tar$/);
     const listed = await lab.cli.run(['snapshot', 'ls', '--output', 'json'], { expect: 0 });
     expect(JSON.parse(listed.stdout)).toMatchObject({ snapshots: [{ name: saved, on: 'server-1' }] });
-    await lab.cli.run(['snapshot', 'get', saved, '--to', 'backup'], { env, expect: 0 });
+    await lab.cli.run(['snapshot', 'get', saved, '--to', 'backup', '--no-encrypt'], { env, expect: 0 });
   });
 
   test('save, ls and get, while k3s runs', saveAndFetch);
@@ -141,7 +141,7 @@ describe('one server on SQLite and an agent', () => {
     /** Fetches a new snapshot, and wipes the server. */
     async function fetchAndLose(): Promise<string> {
       const name = (await lab.cli.run(['snapshot', 'save'], { expect: 0 })).stdout.trim();
-      await lab.cli.run(['snapshot', 'get', name, '--to', lab.cli.folder], { env, expect: 0 });
+      await lab.cli.run(['snapshot', 'get', name, '--to', lab.cli.folder, '--no-encrypt'], { env, expect: 0 });
       await on(lab, 'server-1', 'k3s-uninstall.sh 2> /dev/null; rm -rf /etc/rancher /usr/local/lib/fleet');
       return path.join(lab.cli.folder, name);
     }

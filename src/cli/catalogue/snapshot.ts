@@ -56,7 +56,7 @@ const subcommands = [
   },
   {
     name: 'get',
-    summary: 'Download a snapshot with the encrypted token that a restore needs',
+    summary: 'Download a snapshot and the token that a restore needs, encrypted',
     arguments: [name],
     groups: readOnlyGroups,
     flags: [
@@ -67,7 +67,11 @@ const subcommands = [
       },
       {
         flags: '--encrypt',
-        description: 'Encrypt the snapshot too, as SNAPSHOT.age. Otherwise only its token is encrypted.',
+        description: 'Write the snapshot encrypted, as SNAPSHOT.age. This is the default, and wins over --no-encrypt.',
+      },
+      {
+        flags: '--no-encrypt',
+        description: 'Write the snapshot in plain text, which exposes its Secrets. The token stays encrypted.',
       },
       passphraseFile,
       {
@@ -80,11 +84,11 @@ const subcommands = [
         description: 'Skip the token. Without it, the snapshot can be restored only on the same cluster.',
       },
     ],
-    usual: ['inventory', 'to', 'encrypt', 'passphrase-file'],
+    usual: ['inventory', 'to', 'recipient', 'passphrase-file'],
     examples: [
       [
         'Keep a copy outside the cluster',
-        'fleet snapshot get before-migration-server1-1763682000 --to /backup --encrypt',
+        'fleet snapshot get before-migration-server1-1763682000 --to /backup',
       ],
     ],
   },

@@ -12,9 +12,10 @@ import { saveSnapshot } from '../../k3s/snapshots/save.ts';
 import type { Cell } from '../../ui/table.ts';
 import type { Invocation, RunCommand } from '../command.ts';
 import { type ExitCode, exit } from '../exit-codes.ts';
+import { listenForInterrupts } from '../interrupts.ts';
 import { runChange } from '../operate.ts';
 import { inventoryOptions, noticeContext } from '../options.ts';
-import { restoreOptions, tokenKeys } from '../restore-flags.ts';
+import { encryptsSnapshot, restoreCommand, restoreOptions, tokenKeys } from '../restore-flags.ts';
 import { showRestored } from '../show-restored.ts';
 import { actionNamed } from '../unknown-command.ts';
 import { snapshotArgumentMissing, snapshotOfAllClusters } from './error-codes.ts';
@@ -101,24 +102,24 @@ async function get(invocation: Invocation): Promise<ExitCode> {
     name: nameFrom(invocation),
     directory: flags.text('to'),
     withoutToken: flags.has('withoutToken'),
-    encrypt: flags.has('encrypt'),
+    encrypt: encryptsSnapshot(invocation),
   };
   const context = noticeContext(invocation);
-  const { path, tokenFile } = await downloadSnapshot(
-    await loadCluster(inventoryOptions(invocation), context),
-    options,
-    context,
-  );
+  const loaded = await loadCluster(inventoryOptions(invocation), context);
+  // By default a signal ends the process without its `exit` event, which removes the partial file.
+  const stopListening = listenForInterrupts();
+  const { path, tokenFile } = await downloadSnapshot(loaded, options, context).finally(stopListening);
   console.result(path);
   if (!options.encrypt)
     console.note(
-      'The snapshot is not encrypted: it exposes all Kubernetes objects, also the Secrets unless k3s has secrets-encryption. To encrypt it, add --encrypt.',
+      'The snapshot is not encrypted: it exposes all Kubernetes objects, also the Secrets unless k3s has secrets-encryption.',
     );
   console.note(
     tokenFile === undefined
       ? 'The cluster token was not downloaded. Without it, the snapshot cannot be restored on another cluster.'
-      : `${tokenFile} holds the encrypted cluster token. To restore: fleet snapshot restore ${path}`,
+      : `${tokenFile} holds the encrypted cluster token.`,
   );
+  console.note(`To restore: ${restoreCommand(invocation, path, options.encrypt || tokenFile !== undefined)}`);
   return exit.ok;
 }
 

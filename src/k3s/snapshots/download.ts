@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { rmSync } from 'node:fs';
 import { open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
@@ -13,11 +14,11 @@ import { fileUnwritable } from '../../engine/actions/error-codes.ts';
 import { saveFile } from '../../engine/actions/save.ts';
 import type { HostSession } from '../../engine/hosts/host-session.ts';
 import { admit } from '../operation/admit.ts';
-import type { OperationContext } from '../operation/context.ts';
+import { type OperationContext, warn } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import { withHostQueries } from '../operation/query-hosts.ts';
 import { fetchDeadlineMs, readSource, type SnapshotSource, sourceOf } from './download-source.ts';
-import { snapshotDownloadDamaged, snapshotNameUnsafe, snapshotTokenNotKept } from './error-codes.ts';
+import { snapshotDamaged, snapshotDownloadDamaged, snapshotNameUnsafe, snapshotTokenNotKept } from './error-codes.ts';
 import { inspectStream } from './inspect-stream.ts';
 import { knownTokens, tokenThatOpens } from './restore-token.ts';
 import type { InspectedSnapshot } from './rules/snapshot-content.ts';
@@ -25,35 +26,41 @@ import { encryptedSuffix, sealFrom, sealToken, type TokenKeys, tokenFileBeside }
 import { queryServers, refuseWithoutSnapshots } from './server-states.ts';
 import { writeChunk } from './write-chunk.ts';
 
+const partSuffix = '.part';
+
 export interface DownloadOptions extends TokenKeys {
   readonly name: string;
   /** Default: the working directory. */
   readonly directory?: string;
   readonly withoutToken?: boolean;
-  /** Writes `NAME.age`, with the keys of the token. */
+  /** Writes `NAME.age`, with the keys of the token. Default: true. */
   readonly encrypt?: boolean;
 }
 
-/** Downloads a snapshot, verifies its checksum, and writes the token that opens it beside it, encrypted. */
+/** Downloads a snapshot, verifies its checksum, and writes the token that opens it beside it. Both are encrypted before they reach the disk. */
 export async function downloadSnapshot(
   loaded: LoadedCluster,
   options: DownloadOptions,
   context: OperationContext,
 ): Promise<{ readonly path: string; readonly tokenFile: string | undefined }> {
-  const { name, directory = '.', encrypt = false } = options;
+  const { name, directory = '.', encrypt = true } = options;
   const states = await queryServers(loaded, context);
   const { servers } = states;
   refuseWithoutSnapshots(states);
   admit('read', states.identity, context);
   const { holder, at, from } = await sourceOf(loaded, servers, name, context);
-  const path = `${pathIn(directory, name, holder.host.name)}${encrypt ? encryptedSuffix : ''}`;
+  const plainPath = pathIn(directory, name, holder.host.name);
+  const path = encrypt ? `${plainPath}${encryptedSuffix}` : plainPath;
   const tokens = options.withoutToken ? [] : knownTokens(holder, servers, at);
   // Ask for the passphrase before the long transfer.
   const seal = encrypt || tokens.length > 0 ? await sealFrom(options, encrypt) : undefined;
   makeFolder(directory, 0o700);
+  // A killed download without encryption leaves plain text.
+  await rm(`${plainPath}${partSuffix}`, { force: true }).catch(() => {});
   const content = await withHostQueries(loaded, context, { asRoot: true }, (query) =>
     fetchSnapshot(query.session(holder.host.name), from, { name, path, seal: encrypt ? seal : undefined }),
   );
+  if (content.isDamaged) warn(context, snapshotDamaged({ snapshot: name }));
   if (seal === undefined || tokens.length === 0) return { path, tokenFile: undefined };
   const token = tokenThatOpens(content, tokens);
   if (token === undefined) throw new FleetError(snapshotTokenNotKept({ path }));
@@ -79,7 +86,12 @@ export async function fetchSnapshot(
   from: SnapshotSource,
   { name, path, seal }: { readonly name: string; readonly path: string; readonly seal?: Encrypter },
 ): Promise<InspectedSnapshot> {
-  const temporary = `${path}.part`;
+  const temporary = `${path}${partSuffix}`;
+  const discard = (): void => {
+    try {
+      rmSync(temporary, { force: true });
+    } catch {}
+  };
   const plain = new PassThrough();
   const hash = createHash('sha256');
   let bytes = 0;
@@ -93,6 +105,7 @@ export async function fetchSnapshot(
     plain.end();
   }
   const stored: AsyncIterable<Uint8Array> = (await seal?.encrypt(ReadableStream.from(plain))) ?? plain;
+  process.once('exit', discard);
   try {
     // The file of a killed run may have another mode.
     await rm(temporary, { force: true });
@@ -118,9 +131,11 @@ export async function fetchSnapshot(
     return content;
   } catch (cause) {
     plain.destroy();
-    await rm(temporary, { force: true }).catch(() => {});
+    discard();
     if (cause instanceof FleetError) throw cause;
     throw usageError({ ...fileUnwritable({ path, target: path, reason: whyFailed(cause) }), cause });
+  } finally {
+    process.off('exit', discard);
   }
 }
 

@@ -411,8 +411,8 @@ export const noPassphraseToDecrypt = noPassphraseToEncrypt.variant({
 });
 
 export const noPassphraseForSnapshot = noPassphraseToEncrypt.variant({
-  message: '--encrypt needs a passphrase or an age public key, and neither was given',
-  fix: 'Give --recipient KEY or --passphrase-file FILE, or set FLEET_SNAPSHOT_PASSPHRASE.',
+  message: 'a snapshot contains all Secrets, and neither a passphrase nor an age public key was given to encrypt it',
+  fix: 'Give --recipient KEY or --passphrase-file FILE, or set FLEET_SNAPSHOT_PASSPHRASE. To download it in plain text, add --no-encrypt.',
 });
 
 export const noKeyForSnapshot = noPassphraseToEncrypt.variant({
