@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"encoding/binary"
 	"encoding/json"
@@ -12,7 +13,7 @@ import (
 )
 
 // sqliteStore stands for kine on SQLite: one server, one file and its
-// write-ahead log. Names and places are SQLite's; the content is JSON.
+// write-ahead log. Names, places and headers are SQLite's; the content is JSON.
 type sqliteStore struct {
 	mu    sync.Mutex
 	path  string
@@ -37,6 +38,23 @@ func walHeader(salt uint32) []byte {
 	}
 	return header
 }
+
+// pageSize is that of the database file.
+const pageSize = 512
+
+// withFirstPage makes a valid database without tables, whose further pages hold the data.
+func withFirstPage(data []byte) []byte {
+	pages := 2 + len(data)/pageSize
+	file := append(make([]byte, pageSize), bytes.Repeat([]byte(" "), (pages-1)*pageSize)...)
+	copy(file, fileMagic)
+	binary.BigEndian.PutUint16(file[16:], pageSize)
+	binary.BigEndian.PutUint32(file[28:], uint32(pages))
+	file[100] = 13
+	copy(file[pageSize:], data)
+	return file
+}
+
+const fileMagic = "SQLite format 3\x00"
 
 // walLines is how long a write-ahead log may grow before it is folded into its file.
 const walLines = 500
@@ -65,7 +83,7 @@ func readSQLiteFile(path string) (sqliteFile, error) {
 	if err != nil {
 		return file, err
 	}
-	if err := json.Unmarshal(data, &file); err != nil {
+	if len(data) < pageSize || !bytes.HasPrefix(data, []byte(fileMagic)) || json.Unmarshal(data[pageSize:], &file) != nil {
 		return file, errors.New("database disk image is malformed")
 	}
 	wal, err := os.Open(path + "-wal")
@@ -129,7 +147,7 @@ func (s *sqliteStore) fold() error {
 	if err != nil {
 		return err
 	}
-	if err := writeFile(s.path, data, 0o600); err != nil {
+	if err := writeFile(s.path, withFirstPage(data), 0o600); err != nil {
 		return err
 	}
 	if s.wal != nil {
