@@ -31,7 +31,8 @@ export function restoreCommand(
   path: string,
   needsKey: boolean,
 ): string {
-  const flag = (name: string, value: string | undefined): string[] => (value === undefined ? [] : [name, value]);
+  const flag = (name: string, value: string | undefined): string[] =>
+    value === undefined ? [] : [name, value];
   const key =
     flags.list('recipient').length > 0
       ? flag('--identity', 'KEY_FILE')

@@ -268,6 +268,8 @@ export interface Snapshot {
   readonly createdAt: Date;
   /** The version that wrote it, if that is known. */
   readonly k3sVersion?: string;
+  /** A restore refuses a damaged snapshot. Absent if it was not checked. */
+  readonly isDamaged?: boolean;
 }
 
 export interface SnapshotList {

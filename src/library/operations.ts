@@ -197,13 +197,14 @@ export function listSnapshots(cluster: Cluster, options: OperationOptions = {}):
   return operate('listSnapshots', cluster, options, {}, async (loaded, context) => {
     const { snapshots, errors } = await list(loaded, context);
     return {
-      snapshots: snapshots.map(({ name, on, location, sizeBytes, at, k3sVersion }) => ({
+      snapshots: snapshots.map(({ name, on, location, sizeBytes, at, k3sVersion, isDamaged }) => ({
         name,
         ...(location.startsWith('s3://') ? {} : { host: on }),
         location,
         sizeBytes,
         createdAt: at,
         ...(k3sVersion === undefined ? {} : { k3sVersion }),
+        ...(isDamaged === undefined ? {} : { isDamaged }),
       })),
       errors: errors.map((error) => detailsOf(error, loaded.options)),
     };

@@ -79,7 +79,9 @@ describe('a server and an object store', () => {
   test('get: what only the store has comes through a server, whole', async () => {
     await on(lab, 'server-1', `rm ${snapshots}/${saved}`);
     expect(await listed()).toEqual([`s3 s3://backups/lab/one/${saved}`]);
-    await lab.cli.run(['snapshot', 'get', saved, '--to', 'backup', '--without-token', '--no-encrypt'], { expect: 0 });
+    await lab.cli.run(['snapshot', 'get', saved, '--to', 'backup', '--without-token', '--no-encrypt'], {
+      expect: 0,
+    });
     expect(await readFile(path.join(lab.cli.folder, 'backup', saved))).toEqual(
       store.objects.get(`lab/one/${saved}`)?.content,
     );
@@ -103,7 +105,9 @@ describe('a server and an object store', () => {
         [{ 'etcd-s3-proxy': 'none' }, { extra_service_envs: [`HTTP_PROXY=${address}`] }, []],
       ] as const) {
         await write(more, variables);
-        await lab.cli.run(['snapshot', 'get', saved, '--to', 'by-proxy', '--without-token', '--no-encrypt'], { expect: 0 });
+        await lab.cli.run(['snapshot', 'get', saved, '--to', 'by-proxy', '--without-token', '--no-encrypt'], {
+          expect: 0,
+        });
         expect(asked.splice(0)).toEqual(expected);
         await rm(path.join(lab.cli.folder, 'by-proxy'), { recursive: true });
       }
@@ -116,9 +120,12 @@ describe('a server and an object store', () => {
 
   test('get: says what the store says', async () => {
     await write({ 'etcd-s3-secret-key': 'not-this-one' });
-    const failed = await lab.cli.run(['snapshot', 'get', saved, '--to', 'refused', '--without-token', '--no-encrypt'], {
-      expect: 1,
-    });
+    const failed = await lab.cli.run(
+      ['snapshot', 'get', saved, '--to', 'refused', '--without-token', '--no-encrypt'],
+      {
+        expect: 1,
+      },
+    );
     expect(failed.stderr).toContain('<Code>SignatureDoesNotMatch</Code>');
     await write({});
   });
@@ -160,7 +167,9 @@ describe('a server and an object store', () => {
       const name = done.stdout.trim().split('\n').at(-1) ?? '';
       expect([...store.objects.keys()]).toContain(`lab/one/${name}`);
       await on(lab, 'server-1', `rm ${snapshots}/${name}`);
-      await lab.cli.run(['snapshot', 'get', name, '--to', 'backup', '--without-token', '--no-encrypt'], { expect: 0 });
+      await lab.cli.run(['snapshot', 'get', name, '--to', 'backup', '--without-token', '--no-encrypt'], {
+        expect: 0,
+      });
       expect(await readFile(path.join(lab.cli.folder, 'backup', name))).toEqual(
         store.objects.get(`lab/one/${name}`)?.content,
       );

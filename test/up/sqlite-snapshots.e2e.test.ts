@@ -1,10 +1,12 @@
-import { readFile, rm, writeFile } from 'node:fs/promises';
+import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
+import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { keepOnlyListedPrograms } from '../fleet/bare-node.ts';
 import { doneOnce, variant } from '../fleet/variants.ts';
 import { etcdSnapshot } from '../k3s/snapshots/etcd-snapshot.ts';
 import { endedAs } from './fleet-cli.ts';
+import { damage } from './follow-advice.ts';
 import { clusterNodes, kubectl, type Lab, on, remains, restartServers, startLab } from './lab.ts';
 import { onTerminal } from './terminal.ts';
 
@@ -62,7 +64,9 @@ describe('one server on SQLite and an agent', () => {
     saved = done.stdout.trim().split('\n').at(-1) ?? '';
     expect(saved).toMatch(/^nightly-server-1-\d+\.sqlite\.tar$/);
     const listed = await lab.cli.run(['snapshot', 'ls', '--output', 'json'], { expect: 0 });
-    expect(JSON.parse(listed.stdout)).toMatchObject({ snapshots: [{ name: saved, on: 'server-1' }] });
+    expect(JSON.parse(listed.stdout)).toMatchObject({
+      snapshots: [{ name: saved, on: 'server-1', isDamaged: false }],
+    });
     await lab.cli.run(['snapshot', 'get', saved, '--to', 'backup', '--no-encrypt'], { env, expect: 0 });
   });
 
@@ -82,6 +86,41 @@ describe('one server on SQLite and an agent', () => {
     expect(kept).toHaveLength(5);
     expect(kept[0]).toContain('1000000003');
     expect(await remains(lab, lab.nodes.node('server-1'))).toEqual([]);
+  });
+
+  test('a damaged database replaces no snapshot, and the encrypted download repairs it', async () => {
+    await saveAndFetch();
+    const identity = await generateIdentity();
+    await writeFile(path.join(lab.cli.folder, 'KEY_FILE'), identity);
+    const recipient = await identityToRecipient(identity);
+    const got = await lab.cli.run(['snapshot', 'get', saved, '--to', 'sealed', '--recipient', recipient], {
+      expect: 0,
+    });
+    expect(await readdir(path.join(lab.cli.folder, 'sealed'))).toEqual([
+      `${saved}.age`,
+      `${saved}.token.age`,
+    ]);
+
+    const names = (): Promise<string> => on(lab, 'server-1', `ls ${data}/db/snapshots`);
+    const before = await names();
+    await on(
+      lab,
+      'server-1',
+      `systemctl stop k3s; cd ${data}; rm -f db/state.db-*; ${damage('db/state.db')}`,
+    );
+    await on(lab, 'server-1', '! systemctl start fleet-k3s-snapshot');
+    const unsaved = await lab.cli.run(['snapshot', 'save'], { expect: 1 });
+    expect(unsaved.stdout + unsaved.stderr).toContain('state.db is damaged');
+    expect(await names()).toBe(before);
+
+    const printed = /^To restore: fleet (.*)$/m.exec(got.stderr)?.[1]?.split(' ') ?? [];
+    await lab.cli.run([...printed, ...confirmed], { inventory: null, expect: 0 });
+    expect(await notes()).toEqual(['configmap/note-kept']);
+    await on(lab, 'server-1', 'systemctl start fleet-k3s-snapshot');
+    const { stdout } = await lab.cli.run(['snapshot', 'ls'], { expect: 0 });
+    const [, damaged = ''] = /^(before-restore-\S+) .* DAMAGED$/m.exec(stdout) ?? [];
+    const refused = await lab.cli.run(['snapshot', 'restore', damaged, '--check'], { expect: 1 });
+    expect(refused.stdout + refused.stderr).toContain('no intact SQLite database');
   });
 
   test('a killed restore is completed by the next run', async () => {
@@ -141,7 +180,10 @@ describe('one server on SQLite and an agent', () => {
     /** Fetches a new snapshot, and wipes the server. */
     async function fetchAndLose(): Promise<string> {
       const name = (await lab.cli.run(['snapshot', 'save'], { expect: 0 })).stdout.trim();
-      await lab.cli.run(['snapshot', 'get', name, '--to', lab.cli.folder, '--no-encrypt'], { env, expect: 0 });
+      await lab.cli.run(['snapshot', 'get', name, '--to', lab.cli.folder, '--no-encrypt'], {
+        env,
+        expect: 0,
+      });
       await on(lab, 'server-1', 'k3s-uninstall.sh 2> /dev/null; rm -rf /etc/rancher /usr/local/lib/fleet');
       return path.join(lab.cli.folder, name);
     }

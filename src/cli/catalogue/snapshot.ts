@@ -67,11 +67,13 @@ const subcommands = [
       },
       {
         flags: '--encrypt',
-        description: 'Write the snapshot encrypted, as SNAPSHOT.age. This is the default, and wins over --no-encrypt.',
+        description:
+          'Write the snapshot encrypted, as SNAPSHOT.age. This is the default, and wins over --no-encrypt.',
       },
       {
         flags: '--no-encrypt',
-        description: 'Write the snapshot in plain text, which exposes its Secrets. The token stays encrypted.',
+        description:
+          'Write the snapshot in plain text, which exposes its Secrets. The token stays encrypted.',
       },
       passphraseFile,
       {

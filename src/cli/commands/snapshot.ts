@@ -78,14 +78,17 @@ async function ls(invocation: Invocation): Promise<ExitCode> {
   if (settings.output === 'json') console.json({ snapshots });
   else if (snapshots.length === 0) console.note('There is no snapshot yet. Save one: fleet snapshot save');
   else {
-    const rows = snapshots.map(({ name, on, sizeBytes, at, k3sVersion = '-' }) => [
-      name,
-      on,
-      formatBytes(sizeBytes),
-      minute(at),
-      k3sVersion,
-    ]);
-    console.table({ head: ['NAME', 'ON', 'SIZE', 'SAVED', 'K3S'], rows });
+    const rows = snapshots.map(
+      ({ name, on, sizeBytes, at, k3sVersion = '-', isDamaged }): (string | Cell)[] => [
+        name,
+        on,
+        formatBytes(sizeBytes),
+        minute(at),
+        k3sVersion,
+        isDamaged ? { text: 'DAMAGED', paint: 'red' } : isDamaged === false ? 'intact' : 'unchecked',
+      ],
+    );
+    console.table({ head: ['NAME', 'ON', 'SIZE', 'SAVED', 'K3S', 'STATE'], rows });
     for (const same of groupBy(snapshots, ({ location }) => posix.dirname(location))) {
       const places = nameList([...new Set(same.map(({ on }) => on))]);
       console.note(`On ${places} they are in ${posix.dirname(same[0].location)}`);

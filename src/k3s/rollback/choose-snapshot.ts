@@ -62,7 +62,7 @@ export async function snapshotBeforeUpgrade(
   throw new FleetError(
     noRollbackSnapshot({
       version: version.text,
-      usable: names.find((name) => isOf(contents.get(name), version)),
+      usable: names.find((name) => !contents.get(name)?.isDamaged && isOf(contents.get(name), version)),
     }),
   );
 }

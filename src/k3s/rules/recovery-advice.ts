@@ -54,7 +54,7 @@ export function recoverCall({ gone = [], from }: RecoverRequest): string {
 }
 
 export const restoreAdvice =
-  'choose the newest snapshot in `fleet snapshot ls`, and run `fleet snapshot restore NAME`. That undoes all later changes, and keeps the volumes and a copy of the present database';
+  'choose the newest intact snapshot in `fleet snapshot ls`, and run `fleet snapshot restore NAME`. That undoes all later changes, and keeps the volumes and a copy of the present database';
 
 export const renameServerFolder = `rename the directory "server" in the data directory (by default ${defaultDataFolder})`;
 

@@ -13,6 +13,7 @@ import { askIdentity, askRelease } from '../node/queries.ts';
 import { newDatabaseNeeds, savingNeeds, snapshotNeeds } from '../node/snapshot-space.ts';
 import { askSpace, type ObservedSpace, releaseNeeds, whyNoSpace } from '../node/space.ts';
 import { k3sSetting } from '../node/written-settings.ts';
+import { restoreAdvice } from '../rules/recovery-advice.ts';
 import { compareVersions, type K3sVersion, parseVersion } from '../rules/version.ts';
 import { externalDatastoreNotSaved } from './error-codes.ts';
 import { type SnapshotFolder, snapshotFolder } from './facts/snapshots.ts';
@@ -141,7 +142,11 @@ function save(observed: Observed, host: HostView, name: string, label: string): 
     whyNoSpace(host.name, observed.space, savingNeeds(node, isSqlite)) ??
     whyNoSpace(host.name, observed.space, snapshotNeeds(isSqlite), ...next);
   if (full !== undefined) return full;
-  const action = saveAction(node, observed.binary.version, isSqlite, name, label, `as ${label}-…`);
+  // If k3s is down, the upgrade may be the repair.
+  const ifDamaged = observed.servers.get(node.host)?.running
+    ? `To repair it, ${restoreAdvice}. To continue without a usable snapshot, run fleet stop first`
+    : undefined;
+  const action = saveAction(node, observed.binary.version, isSqlite, name, label, `as ${label}-…`, ifDamaged);
   const { folder = snapshotFolderOf(node), files = [] } = observed.snapshots.get(node.host) ?? {};
   const because =
     label === beforeEtcd

@@ -18,10 +18,16 @@ import { type OperationContext, warn } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import { withHostQueries } from '../operation/query-hosts.ts';
 import { fetchDeadlineMs, readSource, type SnapshotSource, sourceOf } from './download-source.ts';
-import { snapshotDamaged, snapshotDownloadDamaged, snapshotNameUnsafe, snapshotTokenNotKept } from './error-codes.ts';
+import {
+  snapshotDamaged,
+  snapshotDownloadDamaged,
+  snapshotNameUnsafe,
+  snapshotTokenNotKept,
+} from './error-codes.ts';
 import { inspectStream } from './inspect-stream.ts';
 import { knownTokens, tokenThatOpens } from './restore-token.ts';
 import type { InspectedSnapshot } from './rules/snapshot-content.ts';
+import { isSqliteSnapshot } from './rules/sqlite-snapshot.ts';
 import { encryptedSuffix, sealFrom, sealToken, type TokenKeys, tokenFileBeside } from './sealed-token.ts';
 import { queryServers, refuseWithoutSnapshots } from './server-states.ts';
 import { writeChunk } from './write-chunk.ts';
@@ -60,7 +66,7 @@ export async function downloadSnapshot(
   const content = await withHostQueries(loaded, context, { asRoot: true }, (query) =>
     fetchSnapshot(query.session(holder.host.name), from, { name, path, seal: encrypt ? seal : undefined }),
   );
-  if (content.isDamaged) warn(context, snapshotDamaged({ snapshot: name }));
+  if (content.isDamaged) warn(context, snapshotDamaged({ snapshot: name, isSqlite: isSqliteSnapshot(name) }));
   if (seal === undefined || tokens.length === 0) return { path, tokenFile: undefined };
   const token = tokenThatOpens(content, tokens);
   if (token === undefined) throw new FleetError(snapshotTokenNotKept({ path }));

@@ -224,11 +224,12 @@ export const otherDatastore = declareError('OTHER_DATASTORE', {
 
 export const snapshotDamaged = declareError('SNAPSHOT_DAMAGED', {
   explanation:
-    'An etcd snapshot or an encrypted snapshot is incomplete, or does not match its checksum. It is refused before anything stops.',
-  message: ({ snapshot }: { snapshot: string }) =>
-    `${oneLine(snapshot)} is damaged, or is not a snapshot: it does not match its checksum`,
-  fix: 'Name another copy of it, or another snapshot: see fleet snapshot ls. The name of a compressed etcd snapshot must end in .zip.',
-  example: { snapshot: exampleSnapshot },
+    'A snapshot is incomplete, does not match its checksum, or has no intact SQLite database. A restore refuses it before anything stops.',
+  message: ({ snapshot, isSqlite }: { snapshot: string; isSqlite: boolean }) =>
+    `${oneLine(snapshot)} is damaged, or is not a snapshot: it ${isSqlite ? 'has no intact SQLite database' : 'does not match its checksum'}`,
+  fix: ({ isSqlite }) =>
+    `Name another copy of it, or another snapshot: see fleet snapshot ls. ${isSqlite ? 'If there is none, unpack it with tar, and try the .recover command of sqlite3.' : 'The name of a compressed etcd snapshot must end in .zip.'}`,
+  example: { snapshot: exampleSnapshot, isSqlite: false },
 });
 
 export const encryptedSnapshotDamaged = snapshotDamaged.variant({
@@ -411,7 +412,8 @@ export const noPassphraseToDecrypt = noPassphraseToEncrypt.variant({
 });
 
 export const noPassphraseForSnapshot = noPassphraseToEncrypt.variant({
-  message: 'a snapshot contains all Secrets, and neither a passphrase nor an age public key was given to encrypt it',
+  message:
+    'a snapshot contains all Secrets, and neither a passphrase nor an age public key was given to encrypt it',
   fix: 'Give --recipient KEY or --passphrase-file FILE, or set FLEET_SNAPSHOT_PASSPHRASE. To download it in plain text, add --no-encrypt.',
 });
 

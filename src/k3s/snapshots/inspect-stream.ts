@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { PassThrough, type Transform } from 'node:stream';
 import { finished } from 'node:stream/promises';
 import { createGunzip, createInflateRaw } from 'node:zlib';
-import { contentIn, fragmentPattern, type InspectedSnapshot } from './rules/snapshot-content.ts';
+import { contentIn, fragmentPattern, type InspectedSnapshot, isEmptied } from './rules/snapshot-content.ts';
 import { isSqliteSnapshot } from './rules/sqlite-snapshot.ts';
 import { writeChunk } from './write-chunk.ts';
 
@@ -15,6 +15,7 @@ export async function inspectStream(name: string, chunks: AsyncIterable<Buffer>)
   const hash = createHash('sha256');
   const fragments: string[] = [];
   let unread = '';
+  let start = '';
   const consume = (end: number): void => {
     let consumed = Math.max(0, end);
     for (const { 0: fragment, index } of unread.matchAll(new RegExp(fragmentPattern, 'gs'))) {
@@ -27,12 +28,23 @@ export async function inspectStream(name: string, chunks: AsyncIterable<Buffer>)
     unread = unread.slice(consumed);
   };
   const isWhole = await unpack(name, chunks, (chunk) => {
+    if (start.length < windowBytes) start += chunk.toString('latin1', 0, windowBytes);
     unread += chunk.toString('latin1');
     consume(unread.length - windowBytes);
   });
   consume(unread.length - checksumBytes);
-  const isIntact = isWhole && hash.digest().toString('latin1') === unread;
-  return { ...contentIn(fragments), isDamaged: !isSqliteSnapshot(name) && !isIntact };
+  const content = contentIn(fragments);
+  const isIntact = isSqliteSnapshot(name)
+    ? mayHoldDatabase(start)
+    : hash.digest().toString('latin1') === unread;
+  return { ...content, isDamaged: !isWhole || !isIntact || isEmptied(name, content) };
+}
+
+/** fleet writes the database as the first member of the tar. Other programs may begin with another one. */
+function mayHoldDatabase(tar: string): boolean {
+  return tar.startsWith('state.db\0')
+    ? tar.startsWith('SQLite format 3\0', 512)
+    : tar.startsWith('ustar', 257);
 }
 
 /** @returns whether the archive, if it is one, is complete */

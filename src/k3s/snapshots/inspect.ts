@@ -20,6 +20,8 @@ import { inspectStream } from './inspect-stream.ts';
 import { readLocalSnapshot } from './local-snapshot.ts';
 import type { RestoreTarget } from './restore-target.ts';
 import { bootstrapKey, type InspectedSnapshot, newerComponent } from './rules/snapshot-content.ts';
+import { isSqliteSnapshot } from './rules/sqlite-snapshot.ts';
+import { withoutEncryptedSuffix } from './sealed-token.ts';
 import { snapshotFolderOf } from './snapshot-folder.ts';
 
 export type Inspection = InspectedSnapshot | { readonly unreadable: string };
@@ -66,7 +68,10 @@ export function requireRestorable(
   context: Pick<OperationContext, 'emit'>,
 ): void {
   const { isDamaged, version, bootstrapKeys } = content;
-  if (isDamaged) throw new FleetError(snapshotDamaged({ snapshot }));
+  if (isDamaged)
+    throw new FleetError(
+      snapshotDamaged({ snapshot, isSqlite: isSqliteSnapshot(withoutEncryptedSuffix(snapshot)) }),
+    );
   const component = newerComponent(content, release);
   if (component !== undefined)
     throw new FleetError(

@@ -3,9 +3,8 @@ import { admit } from '../operation/admit.ts';
 import type { OperationContext } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import { queryHosts } from '../operation/query-hosts.ts';
-import { snapshotContents } from './facts/snapshot-content.ts';
+import { type ReadSnapshot, snapshotContents } from './facts/snapshot-content.ts';
 import type { StoredSnapshot } from './facts/snapshots.ts';
-import type { SnapshotContent } from './rules/snapshot-content.ts';
 import { queryServers, refuseWithoutSnapshots, type ServerState } from './server-states.ts';
 
 export interface ListedSnapshot extends StoredSnapshot {
@@ -13,6 +12,8 @@ export interface ListedSnapshot extends StoredSnapshot {
   readonly on: string;
   /** The version that wrote it, if that is known. */
   readonly k3sVersion?: string | undefined;
+  /** `undefined` if it was not checked. */
+  readonly isDamaged?: boolean | undefined;
 }
 
 /** The snapshots on all servers and in the object store, oldest first, and the errors of unreachable servers. Needs no API. */
@@ -24,22 +25,38 @@ export async function listSnapshots(
   const { servers } = states;
   refuseWithoutSnapshots(states);
   admit('read', states.identity, context);
-  const contents = await snapshotContentsOn(loaded, servers, context);
+  const byServer = await readSnapshots(loaded, servers, context);
+  const contents = byName(byServer);
   return {
     snapshots: snapshotsOn(servers).map((one) => ({
       ...one,
       k3sVersion: contents.get(one.name)?.version?.text,
+      isDamaged: byServer.get(one.on)?.get(one.name)?.isDamaged,
     })),
     errors: servers.flatMap(({ failed }) => failed ?? []),
   };
 }
 
-/** By name. Each server reads its newest snapshots first. */
+type SnapshotsByName = ReadonlyMap<string, ReadSnapshot>;
+
 export async function snapshotContentsOn(
   loaded: LoadedCluster,
   servers: readonly ServerState[],
   context: OperationContext,
-): Promise<ReadonlyMap<string, SnapshotContent>> {
+): Promise<SnapshotsByName> {
+  return byName(await readSnapshots(loaded, servers, context));
+}
+
+function byName(byServer: ReadonlyMap<string, SnapshotsByName>): SnapshotsByName {
+  return new Map([...byServer.values()].flatMap((snapshots) => [...snapshots]));
+}
+
+/** By server. Each reads its newest snapshots first. */
+async function readSnapshots(
+  loaded: LoadedCluster,
+  servers: readonly ServerState[],
+  context: OperationContext,
+): Promise<ReadonlyMap<string, SnapshotsByName>> {
   const facts = new Map(
     servers.flatMap(({ host, snapshots }) =>
       snapshots?.files.length
@@ -50,7 +67,7 @@ export async function snapshotContentsOn(
   const results = await queryHosts(loaded, context, [...facts.keys()], (host) => ({
     contents: facts.get(host),
   }));
-  return new Map(results.flatMap(({ facts: { contents = [] } }) => [...contents]));
+  return new Map(results.map(({ host, facts: { contents = new Map() } }) => [host.name, contents]));
 }
 
 /** Oldest first. */

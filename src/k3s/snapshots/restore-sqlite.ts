@@ -12,13 +12,14 @@ import { askIdentities, ownRecordScript, writeRecords } from '../node/record-wri
 import { copyCredentialsBack, emptyServer, serverDataFunctions } from '../node/set-aside.ts';
 import { identifyCluster, type ObservedIdentities } from '../planner/cluster-identity.ts';
 import { withOperation } from '../planner/desired-records.ts';
+import { checkSqliteFunction, damagedCode } from './check-sqlite.ts';
 import { serverHasNoToken } from './error-codes.ts';
 import { laterChangesLost } from './restore-begin.ts';
 import { withDatabase } from './restore-reset.ts';
 import { refuseUnlessStopped } from './restore-stopped.ts';
 import { bootstrapKey } from './rules/snapshot-content.ts';
 import { snapshotFolderOf } from './snapshot-folder.ts';
-import { readTarFunction } from './tar-functions.ts';
+import { readTarFunction, writeTarFunction } from './tar-functions.ts';
 
 const snapshot = text('The name of the snapshot in the snapshot directory.');
 
@@ -36,7 +37,8 @@ function unpackedFolder(dataFolder: string): string {
 export const k3sRestoreUnpackedStep = k3sStep<typeof unpackArgs, Omit<Observed, 'service'>>({
   name: 'k3s_restore_unpacked',
   nodeEffect: 'live',
-  summary: 'A SQLite snapshot is unpacked next to the database. Its checksums and its token are verified.',
+  summary:
+    'A SQLite snapshot is unpacked next to the database. Its checksums, its pages and its token are verified.',
   does: { does: ['unpack the snapshot', 'verify it'] },
   args: unpackArgs,
   examples: ['- k3s_restore_unpacked: {snapshot: nightly-server-1-1763682000.sqlite.tar}\n'],
@@ -72,6 +74,8 @@ export const k3sRestoreUnpackedStep = k3sStep<typeof unpackArgs, Omit<Observed, 
           survives: true,
           deadlineMs: 900_000,
           script: sh`${readTarFunction}
+${writeTarFunction}
+${checkSqliteFunction}
 umask 077
 work=${unpackedFolder(data)} file=${posix.join(snapshotFolderOf(node), args.snapshot)}
 trap 'exit 1' HUP INT PIPE TERM
@@ -92,6 +96,8 @@ case $? in
   *) failed "It cannot be unpacked; $(df -Pk "$work" | awk 'NR == 2 { print $4 }') KiB are free" ;;
 esac
 [ -f state.db ] && sha256sum -c SHA256SUMS > /dev/null || failed 'It is damaged: its files do not match their checksums'
+write_tar state.db* | check_sqlite
+[ $? != ${damagedCode} ] || failed 'It is damaged: it has no intact SQLite database'
 # The pattern comes through a pipe, because every user can read arguments.
 for part in state.db*; do
   if printf '%s\n' ${bootstrapKey(token)} | LC_ALL=C grep -qFf - "$part"; then exit 0; fi

@@ -1,6 +1,7 @@
 import { type ShellScript, sh } from '../../core/shell.ts';
 import type { K3sNodeView } from '../node/node.ts';
 import { k3sSetting } from '../node/written-settings.ts';
+import { checkSqliteFunction, damagedCode } from './check-sqlite.ts';
 import { sqliteSuffix } from './rules/sqlite-snapshot.ts';
 import { snapshotFolderOf } from './snapshot-folder.ts';
 import { writeTarFunction } from './tar-functions.ts';
@@ -21,11 +22,16 @@ const compressedTar: ShellScript = sh`touch incomplete || failed
  * is consistent unless the WAL was restarted in between: the WAL has every page that changed during the copy, and SQLite replays it
  * when the copy is opened. A restarted WAL has a new salt in its first 32 bytes. `state.db-shm` is rebuilt from the WAL.
  * @see https://www.sqlite.org/fileformat2.html#walformat
- * @param prefix the name without the time, NAME-NODE
+ * @param prefix the name without the time, NAME-NODE. The script sets `$saved` to the whole path
+ * @param ifDamaged the advice with which the script fails for a damaged database. Without it, such a database is saved too
  */
-export function saveSqlite(node: K3sNodeView, prefix: string): ShellScript {
+export function saveSqlite(node: K3sNodeView, prefix: string | ShellScript, ifDamaged?: string): ShellScript {
   const isCompressed = k3sSetting(node, 'etcd-snapshot-compress') === 'true';
   const needsGzip = sh`command -v gzip > /dev/null || { echo 'gzip is not installed, and etcd-snapshot-compress needs it' >&2; exit 1; }`;
+  const check = sh`${checkSqliteFunction}
+${isCompressed ? sh`gzip -dc < snapshot | check_sqlite` : sh`check_sqlite < snapshot`} || {
+  [ $? != ${damagedCode} ] || echo "$db/state.db is damaged, so no snapshot was saved. "${ifDamaged ?? ''} >&2; exit 1
+}`;
   return sh`${writeTarFunction}
 set -e; umask 077
 ${isCompressed ? needsGzip : []}
@@ -59,6 +65,8 @@ done
 cd "$work"
 sha256sum state.db* > SHA256SUMS || failed
 ${isCompressed ? compressedTar : sh`write_tar state.db* SHA256SUMS > snapshot || failed`}
+${ifDamaged === undefined ? [] : check}
 sync snapshot 2> /dev/null || sync
-mv snapshot "$folder/"${prefix}"-$(date +%s)"${sqliteSuffix(isCompressed)}`;
+saved="$folder/"${prefix}"-$(date +%s)"${sqliteSuffix(isCompressed)}
+mv snapshot "$saved"`;
 }

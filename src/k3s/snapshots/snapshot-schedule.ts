@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
 import { withJob } from '../../ansible/steps/cron.ts';
-import { lines, raw, sh } from '../../core/shell.ts';
+import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask, askStable } from '../../engine/fact.ts';
 import { change, type Notice, type Plan, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
@@ -23,7 +23,7 @@ import {
   scheduledUnit,
   snapshotSchedule,
 } from './facts/snapshot-schedule.ts';
-import { saveSqlite } from './save-sqlite.ts';
+import { scheduleScript } from './schedule-script.ts';
 import { usesObjectStore } from './snapshot-folder.ts';
 
 const args = argumentsOf([], {
@@ -87,7 +87,7 @@ export const k3sSnapshotScheduleStep = k3sStep<typeof args, Observed>({
       );
     }
     const name = `${prefix}-${observedNodeName(node, observed.hostName)}`;
-    const desired = desiredSchedule(observed.schedule, scriptFor(node, name, keep), when, host.name);
+    const desired = desiredSchedule(observed.schedule, scheduleScript(node, name, keep), when, host.name);
     if ('code' in desired) return unchangedBut('no snapshots are scheduled', desired);
     if (isDeepStrictEqual(desired, observed.schedule)) return unchanged('its snapshots are scheduled');
     const warning = sqliteNotStored(node, host.name);
@@ -118,24 +118,6 @@ function startsOnSqlite(node: K3sNodeView): boolean {
     !node.externalDatastore &&
     k3sSetting(node, 'cluster-init') !== 'true'
   );
-}
-
-function scriptFor(node: K3sNodeView, name: string, keep: number): string {
-  const digits = raw('[0-9]'.repeat(10));
-  return `${
-    lines(
-      raw('#!/bin/sh\n# Written by fleet.'),
-      sh`[ -e ${`${node.settings.k3sServerLocation}/server/db/state.db`} ] || exit 0`,
-      saveSqlite(node, name),
-      // The names end with the time, so that the shell lists the oldest first.
-      ...(keep > 0
-        ? [
-            sh`set -- "$folder/"${name}-${digits}.sqlite.tar*
-while [ $# -gt ${keep} ]; do rm -f "$1"; shift; done`,
-          ]
-        : []),
-    ).text
-  }\n`;
 }
 
 const service = `# Written by fleet.

@@ -14,6 +14,7 @@ import { askIdentities } from '../node/record-writes.ts';
 import { savingNeeds, snapshotNeeds } from '../node/snapshot-space.ts';
 import { askSpace, whyNoSpace } from '../node/space.ts';
 import { hostsThatAre, identifyCluster } from '../planner/cluster-identity.ts';
+import { restoreAdvice } from '../rules/recovery-advice.ts';
 import type { K3sVersion } from '../rules/version.ts';
 import { externalDatastoreHasNoSnapshots, snapshotSkipped } from './error-codes.ts';
 import { saveEtcd } from './save-etcd.ts';
@@ -95,6 +96,8 @@ export const k3sSnapshotStep = k3sStep({
           observedNodeName(node, observed.hostName),
           args.name,
           place,
+          // A damaged database must not prevent its own restore.
+          inputOf(host, 'restore_plan') === undefined ? `To repair it, ${restoreAdvice}` : undefined,
         ),
       ],
       {
@@ -109,6 +112,7 @@ export const k3sSnapshotStep = k3sStep({
 /**
  * @param prefix of the snapshot's name, which continues with the node and the time
  * @param place the destination, as shown in the plan
+ * @param ifDamaged see `saveSqlite`
  */
 export function saveAction(
   node: K3sNodeView,
@@ -117,6 +121,7 @@ export function saveAction(
   nodeName: string,
   prefix: string | undefined,
   place: string,
+  ifDamaged: string | undefined,
 ): Run {
   return {
     kind: 'run',
@@ -125,7 +130,7 @@ export function saveAction(
     survives: true,
     deadlineMs: 600_000,
     script: isSqlite
-      ? saveSqlite(node, `${prefix ?? 'on-demand'}-${nodeName}`)
+      ? saveSqlite(node, `${prefix ?? 'on-demand'}-${nodeName}`, ifDamaged)
       : saveEtcd(node, version, prefix),
   };
 }

@@ -102,7 +102,15 @@ describe('on Windows', () => {
     const found = await nodes.exec(nodes.node('server-1'), "find /var/lib/rancher -type f -name 'kept*'");
     const [path = ''] = found.stdout.split('\n');
     expectSuccess(
-      await fleet('snapshot', 'get', basename(path), '--without-token', '--no-encrypt', '--to', 'backups\\today'),
+      await fleet(
+        'snapshot',
+        'get',
+        basename(path),
+        '--without-token',
+        '--no-encrypt',
+        '--to',
+        'backups\\today',
+      ),
     );
     const fetched = await readFile(join(folder, 'My Clusters', 'backups', 'today', basename(path)));
     const { stdout } = await nodes.exec(nodes.node('server-1'), `sha256sum ${path}`);

@@ -68,6 +68,28 @@ describe('a download', () => {
     expect(readdirSync(folder)).toEqual([]);
   });
 
+  it('never has plain text on the disk, and removes the partial file when the process exits', async () => {
+    const folder = emptyFolder();
+    const part = join(folder, 'a.age.part');
+    const earlier = process.listeners('exit');
+    const runBeside: typeof session.runBeside = async (_script, options) => {
+      await options?.onStdout?.(snapshot);
+      await vi.waitFor(() => expect(statSync(part).size).toBeGreaterThan(200_000));
+      expect(readFileSync(part).includes(snapshot.subarray(1000, 1032))).toBe(false);
+      for (const listener of process.listeners('exit')) if (!earlier.includes(listener)) listener(130);
+      expect(readdirSync(folder)).toEqual([]);
+      return { code: 1, stdout: '', stderr: 'ended' };
+    };
+    await expect(
+      fetchSnapshot({ host: 's1', runBeside }, sourceOf(snapshot), {
+        name: 'a',
+        path: join(folder, 'a.age'),
+        seal,
+      }),
+    ).rejects.toMatchObject({ code: 'FETCH_DAMAGED' });
+    expect(process.listeners('exit')).toEqual(earlier);
+  });
+
   it('waits for a slow reader', async () => {
     const [, buffered] = await readSource(session, sourceOf(Buffer.alloc(8_000_000)), async (chunks) => {
       let most = 0;

@@ -11,6 +11,7 @@ import { bootstrapKey, type InspectedSnapshot } from '../../../src/k3s/snapshots
 import { runIn, shells } from '../../ansible/steps/here.ts';
 import { emptyFolder } from '../../cli/run-fleet.ts';
 import { etcdSnapshot } from './etcd-snapshot.ts';
+import { sqliteFile, tarOf } from './sqlite-file.ts';
 
 const [old, next] = ['v1.33.10+k3s1', 'v1.34.1+k3s1'];
 const sized = (text: string) => `${String.fromCharCode(text.length)}${text}`;
@@ -37,6 +38,8 @@ const whole = etcdSnapshot(
   `${(node('server-100', old) + node('agent-2', old)).repeat(300)}clusterVersion3.5.0key${bootstrapKey('t')}\x10`,
 );
 
+const database = sqliteFile(whole.toString('latin1'));
+
 describe.each([...Object.keys(shells), 'the control node'])('read by %s', (reader) => {
   async function inspect(name: string, data: Buffer) {
     const path = join(emptyFolder(), name);
@@ -49,7 +52,7 @@ describe.each([...Object.keys(shells), 'the control node'])('read by %s', (reade
   test.each([
     ["it's plain", whole],
     ['a.zip', zipped(whole)],
-    ['a.sqlite.tar.gz', gzipSync(whole.subarray(9))],
+    ['a.sqlite.tar.gz', gzipSync(tarOf({ 'state.db': database }))],
   ])('%s shows its versions, nodes and token', async (name, data) => {
     expect(await inspect(name, data)).toEqual({
       isDamaged: false,
@@ -66,6 +69,11 @@ describe.each([...Object.keys(shells), 'the control node'])('read by %s', (reade
     ['changed', Buffer.from(whole).fill(1, 700, 701)],
     ['renamed', zipped(whole)],
     ['a.gz', gzipSync(whole)],
+    ['empty.sqlite.tar', Buffer.alloc(0)],
+    ['no-tar.sqlite.tar', whole],
+    ['no-database.sqlite.tar', tarOf({ 'state.db': whole })],
+    ['no-cluster.sqlite.tar', tarOf({ 'state.db': sqliteFile('') })],
+    ['cut.sqlite.tar.gz', gzipSync(tarOf({ 'state.db': database })).subarray(0, 300)],
     ['plain.zip', whole],
     ['cut.zip', zipped(whole).subarray(0, 200)],
     ['without-end.zip', zipped(whole).subarray(0, -5)],

@@ -44,10 +44,13 @@ describe('the schedule for snapshots of SQLite', () => {
     const plan = await planned(empty, config);
     const desired = plan.after?.schedule ?? empty;
     expect(desired.timer).toContain('OnCalendar=*-*-* 0:0:00');
-    expect(desired.script).toMatch(/nightly-s1.*while \[ \$# -gt 3 \]/s);
+    expect(desired.script).toMatch(/nightly-s1.*prune 3 /s);
     execFileSync('sh', ['-n'], { input: desired.script });
     expect((await planned(desired, config)).verdict).toBe('unchanged');
     expect((await planned(desired, '')).verdict).toBe('change');
+    expect((await planned({ ...desired, script: 'of an earlier fleet' }, config)).after?.schedule).toEqual(
+      desired,
+    );
   });
 
   it('is also there before k3s has created its database', async () => {

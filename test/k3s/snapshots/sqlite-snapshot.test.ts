@@ -23,17 +23,18 @@ import { emptyFolder } from '../../cli/run-fleet.ts';
 import { identitiesOf, restoreOnS1, withRecordIn } from '../rules/identities-of.ts';
 import { type AnyPlan, nodesOf, scriptsIn } from '../rules/inventory-of.ts';
 import { member, stopped } from '../rules/seen-of.ts';
+import { sqliteFile } from './sqlite-file.ts';
 
 const stamp = '20261121-003000';
 const token = new Secret(`K10${'a'.repeat(64)}::server:right`);
 const bootstrapKey = `/bootstrap/${createHash('sha256').update('right').digest('hex').slice(0, 12)}`;
 
-/** A server's data on this disk. The scripts neither read nor write SQLite, so that any content will do. */
+/** A server's data on this disk. */
 async function server(config = '') {
   const data = emptyFolder();
   const folder = join(data, 'server');
   mkdirSync(join(folder, 'db'), { recursive: true });
-  writeFileSync(join(folder, 'db', 'state.db'), `database with ${bootstrapKey}`);
+  writeFileSync(join(folder, 'db', 'state.db'), sqliteFile(`database with ${bootstrapKey}`));
   writeFileSync(join(folder, 'db', 'state.db-wal'), `${'1'.repeat(32)} log`);
   writeFileSync(join(folder, 'token'), token.reveal());
   const view = (
@@ -216,6 +217,15 @@ describe('restoring SQLite', () => {
       stderr: expect.stringMatching(/checksums.*Nothing was changed/s),
     });
     expect(readdirSync(folder)).not.toContain('db-unpacked-by-fleet');
+    expect(phase()).toBeUndefined();
+  });
+
+  it('stops nothing for a snapshot of a damaged database, whose checksums match', async () => {
+    const { unpack, save, folder, snapshots, name, phase } = await changed();
+    renameSync(join(snapshots, name), join(folder, name));
+    writeFileSync(join(folder, 'db', 'state.db'), sqliteFile(bootstrapKey).fill(0, 100, 200));
+    renameSync(join(snapshots, save().names[0] ?? ''), join(snapshots, name));
+    expect(unpack().stderr).toMatch(/no intact SQLite database.*Nothing was changed/s);
     expect(phase()).toBeUndefined();
   });
 

@@ -3,6 +3,7 @@ import type { Secret } from '../../../core/secret.ts';
 import { etcdMinorOf } from '../../rules/etcd-path.ts';
 import { passwordOf } from '../../rules/membership.ts';
 import { compareVersions, type K3sVersion, parseVersion } from '../../rules/version.ts';
+import { isSqliteSnapshot } from './sqlite-snapshot.ts';
 
 /**
  * What the bytes of a snapshot show about its cluster. k3s records no version with a snapshot, but etcd and SQLite store Node objects
@@ -127,6 +128,11 @@ export function newerComponent(
 
 /** A snapshot that was read to its end. */
 export interface InspectedSnapshot extends SnapshotContent {
-  /** Only for etcd: a SQLite snapshot is verified when it is unpacked. */
+  /** The pages of a SQLite snapshot on the control node are only checked when a server unpacks it. */
   readonly isDamaged: boolean;
+}
+
+/** Whether a SQLite snapshot has no cluster: k3s stores its CAs at the first start. */
+export function isEmptied(name: string, { bootstrapKeys }: SnapshotContent): boolean {
+  return isSqliteSnapshot(name) && bootstrapKeys.length === 0;
 }
