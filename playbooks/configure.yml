@@ -11,6 +11,10 @@
       k3s_node_labels:
     - name: Bootstrap token of an agent
       k3s_agent_token:
+    # Only after an interrupted restore.
+    - name: Removed agents stay revoked
+      k3s_removed_agents:
+      run_once: true
     # Unmanaged nodes are reported, or removed with `fleet up --prune`.
     - name: Nodes that are missing from the inventory
       k3s_strangers:

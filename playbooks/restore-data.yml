@@ -107,6 +107,8 @@
           k3s_ready:
         - name: Remove old members and lost Nodes
           k3s_recovery_members:
+    - name: Removed agents stay revoked
+      k3s_removed_agents:
 
 # The quorum may have needed their votes until their members were removed.
 - name: Empty the servers that join again

@@ -112,6 +112,8 @@ export const clusterRecordSchema = Type.Object({
   ancestors: Type.Array(Type.String()),
   /** Servers that a restore has left behind, and that have not joined again. */
   gone: Type.Array(Type.String()),
+  /** The Nodes that fleet has deleted: see `noteRemoval`. */
+  removed: Type.Optional(Type.Array(Type.String())),
   operation: operationSchema,
   server: serverSchema,
 });

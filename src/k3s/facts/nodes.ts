@@ -68,6 +68,8 @@ export interface K3sNode {
 export interface ObservedObject {
   readonly uid: string;
   readonly version: string;
+  /** In Unix time. */
+  readonly createdAtS?: number | undefined;
 }
 
 /** The labels and taints of a node, and which of them fleet has set. */
@@ -133,6 +135,7 @@ const nodeTable = new ObjectTable({
   bootId: stringAt('.status.nodeInfo.bootID'),
   uid: stringAt('.metadata.uid'),
   resourceVersion: stringAt('.metadata.resourceVersion'),
+  createdAt: stringAt('.metadata.creationTimestamp'),
 });
 
 /** Falls back to whole Nodes as JSON if kubectl rejects the JSONPath template. */
@@ -233,7 +236,9 @@ function nodeOf(row: RowOf<typeof nodeTable>): K3sNode {
   const isUnreported = voter === undefined && !omitsVoters && controlPlane && memberAnnotation in annotations;
   return {
     name,
-    ...(uid === '' ? {} : { object: { uid, version: resourceVersion } }),
+    ...(uid === ''
+      ? {}
+      : { object: { uid, version: resourceVersion, createdAtS: secondsOf(row.createdAt) } }),
     ready: isReady,
     readyMessage: ready?.message ?? '',
     ...(pressure.length === 0 ? {} : { pressure }),

@@ -9,6 +9,7 @@ import { type EarlierMarkers, markersIn, printMarkers } from './earlier-markers.
 import { parseJson } from './kubectl-get.ts';
 import { kubeletListens } from './late-agent.ts';
 import { searchedLines } from './log-endings.ts';
+import { printRemovals } from './removed-nodes.ts';
 import { schemaProblem } from './schema-problem.ts';
 import { hasGuard } from './start-guard.ts';
 
@@ -53,6 +54,8 @@ export interface ServerReport {
   /** Why the file of the record is of no use. A number is a newer format. */
   readonly unreadable?: 'damaged' | number | undefined;
   readonly markers?: EarlierMarkers | undefined;
+  /** The entries of the Nodes that this server has deleted: see `noteRemoval`. */
+  readonly removed?: readonly string[];
   readonly found: readonly Finding[];
   /** `etcd` stands for `cluster-init` or `server`. Not read beside a write-ahead log, which k3s prefers to them. */
   readonly settings: readonly ('datastore-endpoint' | 'disable-etcd' | 'etcd')[];
@@ -92,7 +95,7 @@ else
     awk ${`/ msg="Starting k3s /{heard=0} /${removalMessage}/{heard=1} END{exit !heard}`}
 fi`;
 
-/** A record has about 600 bytes, and 20 more for each restore. */
+/** A record has about 600 bytes, 20 more for each restore, and 45 for each removed node. */
 const maxRecordBytes = 256 * 1024;
 
 /**
@@ -109,6 +112,7 @@ if [ -e ${clusterRecordPath} ]; then text=$(head -c ${maxRecordBytes} ${clusterR
 field() { [ -z "$text" ] || printf '%s\\n' "$text" | sed -n 's/^ *"'"$1"'": "\\(.*\\)",*$/\\1/p'; }
 if ${hasGuard(systemdDir)}; then echo 'guard yes'; fi
 ${printMarkers(k3sServerLocation)}
+${printRemovals}
 for path in ${[...reportedPaths]}; do [ ! -e "$data/$path" ] || echo "found $path"; done
 [ ! -s "$data/db/state.db" ] || echo 'found state.db'
 has_setting() { cat ${configPath} ${configFolder}/config.yaml.d/*.y*ml "$unit" "$unit.env" ${configFolder}/k3s.env 2> /dev/null | grep -Ei "$1" | grep -qv 'etcd.*false'; }
@@ -160,6 +164,7 @@ export function reportIn(stdout: string, directories: ServerDirectories): Server
     hasGuard: first('guard') !== undefined,
     ...recordIn(linesOf(stdout, 'record')),
     markers: markersIn(stdout, isJustReset),
+    removed: linesOf(stdout, 'removed'),
     found: linesOf(stdout, 'found') as ServerReport['found'],
     settings: linesOf(stdout, 'setting') as ServerReport['settings'],
     member: first('member'),

@@ -4,6 +4,7 @@ import { dangerSubject } from '../../engine/danger.ts';
 import { type AgentToken, tokenSecretName, tokensOfNode } from '../facts/agent-tokens.ts';
 import { onlyField, stringAt } from '../facts/kubectl-get.ts';
 import { type K3sNodes, k3sNodes, nodeNamed, type ObservedObject } from '../facts/nodes.ts';
+import { noteRemoval } from '../facts/removed-nodes.ts';
 import { kubectl } from '../rules/paths.ts';
 import type { ServerAnswer } from './cluster-nodes.ts';
 import { waitOnApi } from './wait-obstacles.ts';
@@ -13,7 +14,7 @@ const removalDeadlineMs = 180_000;
 /**
  * Deletes a Node through a server, with its bootstrap token, and the password that would keep another machine of that name out.
  * A finalizer of k3s keeps the Node until its etcd member is removed. A node that has rejoined since it was observed has a new uid, and is not
- * deleted.
+ * deleted. The server notes the deletion, which `k3s_removed_agents` repeats after a restore.
  * @param observed with a `version`, the Node must not have changed at all
  * @see https://docs.k3s.io/architecture#how-agent-node-registration-works
  */
@@ -44,6 +45,7 @@ export function deleteNode(
 password=$(${kubectl} get secret ${secret} -n kube-system --ignore-not-found ${onlyField(stringAt('.metadata.uid'))}) || exit 1
 ${deleteSecrets} -l ${tokensOfNode(name)} > /dev/null || exit 1
 delete ${`/api/v1/nodes/${name}`} ${preconditions(observed)}
+${noteRemoval(name, observed.createdAtS)}
 [ -z "$password" ] || delete ${`/api/v1/namespaces/kube-system/secrets/${secret}`} '{"uid":"'"$password"'"}'`,
     },
     waitOnApi({
@@ -72,13 +74,15 @@ export function deleteLeftToken(token: AgentToken, server: string): Action {
     subject: dangerSubject('bootstrap-token', name),
     host: server,
     deadlineMs: removalDeadlineMs,
-    script: deleteTokens([token]),
+    script: sh`${deleteTokens([token])} || exit 1
+${noteRemoval(name)}`,
   };
 }
 
 /** The uid precondition for `deleteNode`. Updates to the Node since then are allowed. */
 export function sameNode(name: string, { nodes }: Pick<ServerAnswer, 'nodes'>): Partial<ObservedObject> {
-  return { uid: nodes.find((node) => node.name === name)?.object?.uid };
+  const { uid, createdAtS } = nodes.find((node) => node.name === name)?.object ?? {};
+  return { uid, createdAtS };
 }
 
 function preconditions({ uid, version }: Partial<ObservedObject>): string {

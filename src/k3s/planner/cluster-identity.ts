@@ -6,6 +6,7 @@ import {
   type SharedRecord,
   unfinishedRollback,
 } from '../facts/cluster-record.ts';
+import { mergeRemovals } from '../facts/removed-nodes.ts';
 import { classifyServer, type DataState } from '../facts/server-data.ts';
 import type { ServerIdentity } from '../facts/server-identity.ts';
 import { type Sides, severalClusters, sidesOf } from '../rules/several-clusters.ts';
@@ -205,6 +206,11 @@ function sharedRecord(servers: readonly IdentifiedServer[], newest: Lineage): Sh
     generation,
     ancestors,
     gone: (copy?.gone ?? []).filter((name) => !ofCluster.some(({ host }) => host === name)),
+    removed: mergeRemovals(
+      servers.flatMap(({ state, record, removed = [] }) =>
+        state === 'foreign' ? [] : [...(record?.removed ?? []), ...removed],
+      ),
+    ),
     operation: newest.isByHand ? {} : openOperation(servers, copy, generation),
   });
   const { format: _format, server: _server, ...recorded } = copy ?? {};

@@ -7,7 +7,7 @@ import { changedMeanwhile } from '../../../src/engine/action.ts';
 import { dangersOf } from '../../../src/engine/approval/detect-dangers.ts';
 import { notJoinedYet } from '../../../src/k3s/facts/node-password.ts';
 import { deleteNode, sameNode } from '../../../src/k3s/node/node-removal.ts';
-import { binaryPath } from '../../../src/k3s/rules/paths.ts';
+import { binaryPath, fleetFolder } from '../../../src/k3s/rules/paths.ts';
 import { runIn } from '../../ansible/steps/here.ts';
 import { agentNode } from '../rules/seen-of.ts';
 
@@ -29,7 +29,10 @@ esac
   chmodSync(k3s, 0o755);
   const [deletion] = deleteNode('a1', 's1', seen);
   if (deletion.kind !== 'run') throw new Error('no script');
-  const { code } = runIn('dash', raw(deletion.script.text.replaceAll(binaryPath, k3s)));
+  const { code } = runIn(
+    'dash',
+    raw(deletion.script.text.replaceAll(binaryPath, k3s).replaceAll(fleetFolder, folder)),
+  );
   return { asked: readFileSync(join(folder, 'asked'), 'utf8'), code };
 }
 

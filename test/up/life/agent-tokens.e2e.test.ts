@@ -148,10 +148,14 @@ describe('the tokens of agents', { timeout: 10 * minutes, concurrent: false }, (
     },
   );
 
-  test('an agent that was off during its removal stays out', variant, async () => {
+  test('an agent that was off during its removal stays out, also after a restore', async () => {
+    const name = (await fleet(['snapshot', 'save', 'with-both'])).match(/with-both-\S+\.tar/)?.[0] ?? '';
+    const agents = (await tokenOf('agent-1')).includes('.') ? ['agent-1'] : [];
     await machines.powerOff(['agent-2']);
     expect(await fleet(['remove', 'agent-2', '--gone', '--yes'])).toMatch(/certificates.*docs\/trust\.md/);
-    await expectTokensOf('agent-1');
+    await expectTokensOf(...agents);
+    await fleet([...restore, name, '--timeout', '3']);
+    await expectTokensOf(...agents);
     await machines.powerOn();
     await untilRefused('agent-2');
     expect(Object.keys(await clusterNodes(machines.lab.cli))).not.toContain('agent-2');
