@@ -107,10 +107,13 @@ async function get(invocation: Invocation): Promise<ExitCode> {
     withoutToken: flags.has('withoutToken'),
     encrypt: encryptsSnapshot(invocation),
   };
-  const context = noticeContext(invocation);
+  const download = new AbortController();
+  const context = { ...noticeContext(invocation), signal: download.signal };
   const loaded = await loadCluster(inventoryOptions(invocation), context);
-  // By default a signal ends the process without its `exit` event, which removes the partial file.
-  const stopListening = listenForInterrupts();
+  const stopListening = listenForInterrupts(() => {
+    download.abort();
+    process.exit(exit.interrupted);
+  });
   const { path, tokenFile } = await downloadSnapshot(loaded, options, context).finally(stopListening);
   console.result(path);
   if (!options.encrypt)

@@ -64,7 +64,12 @@ export async function downloadSnapshot(
   // A killed download without encryption leaves plain text.
   await rm(`${plainPath}${partSuffix}`, { force: true }).catch(() => {});
   const content = await withHostQueries(loaded, context, { asRoot: true }, (query) =>
-    fetchSnapshot(query.session(holder.host.name), from, { name, path, seal: encrypt ? seal : undefined }),
+    fetchSnapshot(
+      query.session(holder.host.name),
+      from,
+      { name, path, seal: encrypt ? seal : undefined },
+      context.signal,
+    ),
   );
   if (content.isDamaged) warn(context, snapshotDamaged({ snapshot: name, isSqlite: isSqliteSnapshot(name) }));
   if (seal === undefined || tokens.length === 0) return { path, tokenFile: undefined };
@@ -85,12 +90,14 @@ type Session = Pick<HostSession, 'host' | 'runBeside'>;
 
 /**
  * Inspects the snapshot on its way to the disk: with only a public key, fleet cannot read the file afterwards.
+ * @param signal removes the partial file synchronously, so that the process may exit at once
  * @throws FleetError FETCH_DAMAGED if size or checksum differ, FILE_UNWRITABLE
  */
 export async function fetchSnapshot(
   session: Session,
   from: SnapshotSource,
   { name, path, seal }: { readonly name: string; readonly path: string; readonly seal?: Encrypter },
+  signal?: AbortSignal,
 ): Promise<InspectedSnapshot> {
   const temporary = `${path}${partSuffix}`;
   const discard = (): void => {
@@ -111,7 +118,7 @@ export async function fetchSnapshot(
     plain.end();
   }
   const stored: AsyncIterable<Uint8Array> = (await seal?.encrypt(ReadableStream.from(plain))) ?? plain;
-  process.once('exit', discard);
+  signal?.addEventListener('abort', discard);
   try {
     // The file of a killed run may have another mode.
     await rm(temporary, { force: true });
@@ -141,7 +148,7 @@ export async function fetchSnapshot(
     if (cause instanceof FleetError) throw cause;
     throw usageError({ ...fileUnwritable({ path, target: path, reason: whyFailed(cause) }), cause });
   } finally {
-    process.off('exit', discard);
+    signal?.removeEventListener('abort', discard);
   }
 }
 

@@ -6,12 +6,14 @@ import { saveSqlite } from './save-sqlite.ts';
 
 /** A timer catches up at boot, before k3s has started. It waits for the API until the host has been up for this long. */
 const bootS = 300;
+/** Not scaled by FLEET_TIMEOUT_FACTOR: the script is a file on the node, which would then differ between runs. */
+const requestS = 30;
 
 /**
  * Sets `$cluster` to the UID of the running cluster, or leaves it empty, and `$recorded` to the UID in the cluster record. They differ
  * if k3s has made a new cluster of an emptied database.
  */
-const identifyCluster: ShellScript = sh`get() { ${kubectl} get --request-timeout=30s --raw "$1" 2> /dev/null; }
+const identifyCluster: ShellScript = sh`get() { ${kubectl} get --request-timeout=${requestS}s --raw "$1" 2> /dev/null; }
 while :; do
   cluster=$(get /readyz > /dev/null && get /api/v1/namespaces/kube-system | sed -n 's/.*"uid": *"\\([^"]*\\)".*/\\1/p')
   [ -z "$cluster" ] && [ "$(cut -d . -f 1 /proc/uptime)" -lt ${bootS} ] || break

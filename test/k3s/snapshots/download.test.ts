@@ -68,26 +68,30 @@ describe('a download', () => {
     expect(readdirSync(folder)).toEqual([]);
   });
 
-  it('never has plain text on the disk, and removes the partial file when the process exits', async () => {
+  it('never has plain text on the disk, and removes the partial file when it is aborted', async () => {
     const folder = emptyFolder();
     const part = join(folder, 'a.age.part');
-    const earlier = process.listeners('exit');
+    const download = new AbortController();
     const runBeside: typeof session.runBeside = async (_script, options) => {
       await options?.onStdout?.(snapshot);
       await vi.waitFor(() => expect(statSync(part).size).toBeGreaterThan(200_000));
       expect(readFileSync(part).includes(snapshot.subarray(1000, 1032))).toBe(false);
-      for (const listener of process.listeners('exit')) if (!earlier.includes(listener)) listener(130);
+      download.abort();
       expect(readdirSync(folder)).toEqual([]);
       return { code: 1, stdout: '', stderr: 'ended' };
     };
     await expect(
-      fetchSnapshot({ host: 's1', runBeside }, sourceOf(snapshot), {
-        name: 'a',
-        path: join(folder, 'a.age'),
-        seal,
-      }),
+      fetchSnapshot(
+        { host: 's1', runBeside },
+        sourceOf(snapshot),
+        {
+          name: 'a',
+          path: join(folder, 'a.age'),
+          seal,
+        },
+        download.signal,
+      ),
     ).rejects.toMatchObject({ code: 'FETCH_DAMAGED' });
-    expect(process.listeners('exit')).toEqual(earlier);
   });
 
   it('waits for a slow reader', async () => {
