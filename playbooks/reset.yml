@@ -13,6 +13,14 @@
       register: cluster
       run_once: true
 
+- name: Volumes
+  hosts: "{{ lookup('setting', 'agent_group') }}:{{ lookup('setting', 'server_group') }}"
+  gather_facts: false
+  become: true
+  strategy: linear
+  steps:
+    - import: unmount-volumes.yml
+
 - name: Agents
   hosts: "{{ lookup('setting', 'agent_group') }}"
   gather_facts: false

@@ -8,6 +8,7 @@
   strategy: linear
   any_errors_fatal: true
   steps:
+    - import: unmount-volumes.yml
     - name: Stop k3s and its pods
       k3s_rollback_stopped:
     - name: k3s binary

@@ -10,7 +10,6 @@
     - name: Stop k3s
       k3s_running:
         state: stopped
-        pods: "{{ lookup('input', 'stop_pods') }}"
 
 - name: Servers
   hosts: "{{ lookup('setting', 'server_group') }}"
@@ -21,4 +20,16 @@
     - name: Stop k3s
       k3s_running:
         state: stopped
-        pods: "{{ lookup('input', 'stop_pods') }}"
+
+# After k3s has stopped everywhere, so that no pod moves to another node.
+- name: Pods
+  hosts: "{{ [lookup('setting', 'agent_group'), lookup('setting', 'server_group')] if lookup('input', 'stop_pods') else [] }}"
+  gather_facts: false
+  become: true
+  strategy: linear
+  steps:
+    - import: unmount-volumes.yml
+    - name: End the pods
+      k3s_running:
+        state: stopped
+        pods: true

@@ -16,7 +16,7 @@ less bc uuidgen xxd hexdump`.split(/\s+/);
 /** The files that may run such a program, because they do without it or report that it is missing. */
 const handled: Readonly<Record<string, string>> = {
   bash: 'reach connect api-vip find-filters test-copy',
-  curl: 'api-get download-script download-source etcd-requests file-server-script',
+  curl: 'api-get download-script download-source etcd-requests file-server-script stop-container',
   flock: 'lock-scripts',
   getent: 'reach requirements leftovers user-kubectl find-filters resolve-paths',
   gzip: 'helm-charts installed-charts save-sqlite restore-sqlite snapshot-content',
@@ -31,7 +31,7 @@ const handled: Readonly<Record<string, string>> = {
   ps: 'kill-tree',
   python3: 'test-copy',
   ss: 'preflight',
-  wget: 'download-script download-source',
+  wget: 'download-script download-source stop-container',
 };
 
 const command = new RegExp(

@@ -63,7 +63,12 @@ export const operationCommands = [
       'k3s stays stopped until `fleet start`, `fleet up` or the next boot. Containers keep running unless --pods is given. With --limit, it ' +
       'refuses to stop so many servers that the others lose quorum.',
     groups: waveGroups,
-    flags: [{ flags: '--pods', description: 'Also kill the containers, without a graceful shutdown.' }],
+    flags: [
+      {
+        flags: '--pods',
+        description: 'Also end the pods within their grace periods, and unmount their volumes.',
+      },
+    ],
     usual: ['inventory', 'limit', 'pods', 'yes'],
     examples: [
       ['Stop k3s on one node; its containers keep running', 'fleet stop --limit agent2'],

@@ -88,6 +88,7 @@ export { k3sSelinuxLabelsStep } from '../node/selinux-labels.ts';
 export { k3sStaleNodeStep } from '../node/stale-node.ts';
 export { k3sQuorumStep } from '../node/start-stopped-members.ts';
 export { k3sStartupFilesStep } from '../node/startup-files.ts';
+export { k3sVolumesUnmountedStep } from '../node/volumes-unmounted.ts';
 export { k3sDatastoreStep } from '../preflight/datastore.ts';
 export { k3sFixedSettingsStep } from '../preflight/fixed-settings.ts';
 export { k3sPreflightStep } from '../preflight/preflight-step.ts';

@@ -15,7 +15,7 @@ export async function startCluster(
   return applyRun(run, options, context);
 }
 
-/** Stops k3s, agents before servers. @param options.pods also kill the containers */
+/** Stops k3s, agents before servers. @param options.pods also end the pods, gracefully */
 export function stopCluster(
   loaded: LoadedCluster,
   options: PlaybookOptions & { readonly pods?: boolean },

@@ -7,6 +7,7 @@ import { type ImpactCheck, impactCheck } from '../../engine/impact.ts';
 import type { Installation } from '../facts/installation.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
 import { binaryPath } from '../rules/paths.ts';
+import { endPods, endPodsDeadlineMs } from './end-pods.ts';
 import { runtimeUnreachable } from './error-codes.ts';
 import { type ConfigFiles, installedSettings } from './host-settings.ts';
 import type { K3sNodeView } from './node.ts';
@@ -17,6 +18,8 @@ export interface ExternalRuntime {
   readonly name: string;
   /** Prints the IDs of the pods' running containers. */
   readonly list: ShellScript;
+  /** The functions that `endPods` needs. */
+  readonly functions: ShellScript;
   /** Takes IDs. */
   readonly kill: ShellScript;
   /** What follows `kill`, for pods that may start again and for those that will not. */
@@ -46,11 +49,19 @@ const timeoutS = 20;
 
 function docker(endpoint: string): ExternalRuntime {
   // Root's current context may be another machine.
+  const untimed = sh`DOCKER_HOST=${endpoint} docker`;
   const client = sh`DOCKER_HOST=${endpoint} timeout ${scaled(timeoutS)} docker`;
   const ofPods = ['--filter', 'label=io.kubernetes.pod.uid'];
   return {
     name: 'Docker',
     list: sh`${client} ps -q ${ofPods}`,
+    functions: sh`describe_containers() {
+  for id in $(${client} ps -q ${ofPods} --filter label=io.kubernetes.docker.type=container); do
+    printf '%s %s\\n' "$id" "$(${client} inspect -f '{{json .Config.Labels}}' "$id")"
+  done
+}
+exec_in() { ${untimed} exec "$@"; }
+stop_container() { ${untimed} stop -t "$2" "$1"; }`,
     kill: sh`${client} kill`,
     finish: {
       stop: sh`:`,
@@ -62,12 +73,18 @@ function docker(endpoint: string): ExternalRuntime {
 
 function criRuntime(endpoint: string): ExternalRuntime {
   // Without a config file k3s' crictl can exit, as it does with another data directory.
-  const client = sh`timeout ${scaled(timeoutS)} ${binaryPath} crictl --config /dev/null --runtime-endpoint ${endpoint}`;
+  const untimed = sh`${binaryPath} crictl --config /dev/null --runtime-endpoint ${endpoint}`;
+  const client = sh`timeout ${scaled(timeoutS)} ${untimed}`;
   // A sandbox that stayed would be reused without its network. The logs are the kubelet's files.
   const removePods = sh`for id in $(${client} pods -q); do ${client} rmp --force "$id"; done`;
   return {
     name: `the runtime at ${endpoint}`,
     list: sh`${client} ps -q`,
+    functions: sh`describe_containers() {
+  for id in $(${client} ps -q); do printf '%s %s\\n' "$id" "$(${client} inspect "$id" | tr -d '\\n')"; done
+}
+exec_in() { ${untimed} exec "$@"; }
+stop_container() { ${untimed} stop --timeout "$2" "$1"; }`,
     kill: sh`${client} stop`,
     finish: { stop: removePods, remove: removePods },
     command: sh`crictl --runtime-endpoint ${endpoint} rmp --all --force`.text,
@@ -75,11 +92,11 @@ function criRuntime(endpoint: string): ExternalRuntime {
 }
 
 /**
- * Stops k3s, whose kubelet would start the containers again, and kills them. A runtime that is down must not prevent a reset:
+ * Stops k3s, ends the containers gracefully, and kills the sandboxes and whatever remains. A runtime that is down must not prevent a reset:
  * `runtimeCheck` reports it. `finish` may fail, because a network plugin can need the API to release a pod.
  */
 export function endPodContainers(
-  { name, list, kill, finish, command }: ExternalRuntime,
+  { name, list, functions, kill, finish, command }: ExternalRuntime,
   ending: PodEnding,
 ): Run {
   return {
@@ -88,10 +105,8 @@ export function endPodContainers(
     subject: dangerSubject('pod-containers', ending),
     danger: 'interrupts',
     survives: true,
-    deadlineMs: 600_000,
-    script: sh`for unit in k3s k3s-agent k3s-node; do
-  if [ -d /run/systemd/system ]; then systemctl stop "$unit.service"; else rc-service "$unit" stop; fi 2> /dev/null
-done
+    deadlineMs: endPodsDeadlineMs,
+    script: sh`${endPods(functions)}
 ids=$(${list}) || exit 0
 for id in $ids; do
   ${kill} "$id" || { running=$(${list}) && ! echo "$running" | grep -qx "$id"; } ||

@@ -45,7 +45,7 @@ import {
 import { restartRefusal, startAction, startWait } from './service.ts';
 import { askSpace, etcdCopyNeeds, lackOfSpace, type ObservedSpace, whyNoRestart } from './space.ts';
 import { stopAction, stopDeadlineMs } from './stop-action.ts';
-import { killPods } from './uninstall.ts';
+import { stopPods } from './uninstall.ts';
 
 const args = argumentsOf(['state'], {
   state: choice(
@@ -53,7 +53,7 @@ const args = argumentsOf(['state'], {
     '`started`: starts k3s without waiting for it, since a server needs the others to become ready. `restarted`: restarts k3s and waits until the node is ready. `stopped`: stops k3s until it is started or the host boots.',
   ),
   pods: flag(
-    'With `stopped`: whether pod containers are stopped too. Otherwise they continue to run without k3s.',
+    'With `stopped`: whether the pods end too, each with its preStop hook, stop signal and grace period. Otherwise they continue to run without k3s.',
   ),
 });
 
@@ -142,13 +142,9 @@ function stopped(
   const runtime = args.pods === true ? externalRuntimeOf(node, observed.there, observed) : undefined;
   const impact = runtime && [runtimeCheck(runtime)];
   const killall: Action = {
-    kind: 'run',
-    what: `run ${killallPath}`,
+    ...stopPods(placesOf(node), uninstallExclusionsOf(node)),
     subject: dangerSubject('k3s-killall', killallPath),
     danger: 'interrupts',
-    survives: true,
-    deadlineMs: stopDeadlineMs,
-    script: killPods(placesOf(node), uninstallExclusionsOf(node)),
   };
   const endPods: readonly [Action, ...Action[]] =
     runtime === undefined ? [killall] : [endPodContainers(runtime, 'stop'), killall];
@@ -182,6 +178,8 @@ function stopped(
     ],
     {
       impact,
+      // The facts do not show whether pods run, so a second look would end them again.
+      ...(args.pods === true && { imperative: true }),
       ...(lacking && { warning: noSpaceToStartAgain(lacking) }),
       after: { service: { ...service, state: 'inactive' } },
     },

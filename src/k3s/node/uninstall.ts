@@ -5,6 +5,8 @@ import { removeGuard } from '../facts/start-guard.ts';
 import { configuredDataFolder, type K3sPlaces, type K3sTraces, walkOfAllFiles } from '../facts/traces.ts';
 import { ciliumPins, pluginDevices, pluginRules } from '../rules/network-plugins.ts';
 import { killallPath } from '../rules/paths.ts';
+import { endPods, endPodsDeadlineMs } from './end-pods.ts';
+import { killSandboxes, ownContainerd } from './own-containerd.ts';
 
 /**
  * Removes the devices and rules of the cluster's network. A plugin may use another backend of iptables than the host. 80 is the protocol
@@ -69,14 +71,17 @@ done`;
 }
 
 /**
- * Stops k3s and its pods, and removes the pod network. Cilium's network must be removed first, or the host can lose connectivity,
- * and again afterwards, because a running plugin recreates it.
+ * Ends k3s and its pods, and removes the pod network, which pods and volumes need until they have ended. Cilium's network must be removed
+ * before the killall script runs, or the host can lose connectivity, and again afterwards, because a running plugin recreates it.
  */
 export function stopWithKillall(dataFolder: string, spared: Spared): Run {
   return {
     ...longRun,
-    what: `run ${killallPath}, and remove the devices and rules of the pod network`,
-    script: sh`${nonDeletingRunner(spared)}
+    deadlineMs: endPodsDeadlineMs,
+    what: `end the pods within their grace periods, unmount their volumes, run ${killallPath}, and remove the pod network`,
+    script: sh`${endPods(ownContainerd)}
+${killSandboxes}
+${nonDeletingRunner(spared)}
 remove_network() {
 ${removePodNetwork}
 }
@@ -93,8 +98,10 @@ done`;
 /** For k3s that was installed without its install script, as by techno-tim's playbook. */
 export const stopWithoutKillall: Run = {
   ...longRun,
-  what: 'end k3s and its pods, and remove the devices and rules of the pod network',
+  deadlineMs: endPodsDeadlineMs,
+  what: 'end the pods within their grace periods, unmount their volumes, and remove the pod network',
   script: sh`${stopUnits}
+${endPods(ownContainerd)}
 # Where the host itself is a pod, its own processes look the same.
 grep -qs kubepods /proc/self/cgroup || for group in $(grep -l 'kubepods\\|/k3s\\.service\\|/k3s-agent\\.service\\|/k3s-node\\.service' /proc/[0-9]*/cgroup 2> /dev/null); do
   pid=\${group%/cgroup}; kill -9 "\${pid#/proc/}" 2> /dev/null
@@ -159,12 +166,15 @@ walk_all`,
   };
 }
 
-/** Kills the pods of a stopped k3s, unmounts their volumes and frees their addresses. */
-export function killPods(places: K3sPlaces, spared: Spared): ShellScript {
-  return sh`${nonDeletingRunner(spared)}
-${runKillall(places.dataFolder)}
+/** Like `stopWithKillall`, for a node that starts again: it also frees the pods' addresses. */
+export function stopPods(places: K3sPlaces, spared: Spared): Run {
+  const stop = stopWithKillall(places.dataFolder, spared);
+  return {
+    ...stop,
+    script: sh`${stop.script}
 ${walkOfAllFiles(places)}
 ${unmountVolumes}
 ${deleteWhileWalking}
-walk cni /var/lib/cni`;
+walk cni /var/lib/cni`,
+  };
 }

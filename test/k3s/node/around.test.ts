@@ -201,7 +201,8 @@ describe('kubectl for the login user', () => {
 });
 
 describe('removing k3s', () => {
-  const end = 'run /usr/local/bin/k3s-killall.sh, and remove the devices and rules of the pod network';
+  const end =
+    'end the pods within their grace periods, unmount their volumes, run /usr/local/bin/k3s-killall.sh, and remove the pod network';
   const paths = ['/etc/rancher'];
   const files = 'remove the files of k3s: /etc/rancher';
 

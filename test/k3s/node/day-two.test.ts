@@ -359,8 +359,9 @@ describe('stop, start and restart', () => {
     expect(actionsIn(plan)).toEqual([
       'stop k3s-agent',
       expect.stringMatching(/k3s-agent to stop/),
-      'run /usr/local/bin/k3s-killall.sh',
+      expect.stringMatching(/^end the pods.*k3s-killall.sh/),
     ]);
+    expect(plan, 'a second look cannot show that the pods have ended').toMatchObject({ imperative: true });
   });
 
   it.each([

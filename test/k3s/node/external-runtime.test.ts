@@ -32,12 +32,17 @@ const stopPods = (args: string): AnyPlan =>
 
 /** A host whose runtime has the container c1, and fails in one subcommand. */
 function hostFailing(subcommand = 'none'): MovedRoot {
-  const client = `echo "$DOCKER_HOST $*" >> /var/calls; case " $* " in *" ${subcommand} "*) exit 1 ;; *" ps "*|*" pods "*) echo c1 ;; esac`;
+  const client = `echo "$DOCKER_HOST $*" >> /var/calls; case " $* " in *" ${subcommand} "*) exit 1 ;; *" ps "*|*" pods "*) echo c1 ;; *" inspect "*) cat /var/inspect ;; esac`;
   return new MovedRoot({
     '/bin/docker': client,
     '/usr/local/bin/k3s': client,
     '/bin/rc-service': 'echo "$*" >> /var/calls',
     '/var/calls': '',
+    // Docker has the kubelet's annotations as labels with a prefix.
+    '/var/inspect': JSON.stringify({
+      'annotation.io.kubernetes.container.preStopHandler': '{"exec":{"command":["pg_ctl","stop"]}}',
+      'annotation.io.kubernetes.pod.terminationGracePeriod': '95',
+    }),
   });
 }
 
@@ -53,6 +58,15 @@ test.each([
 ])('with %s only in the unit, the containers end', (args, planOf, calls) => {
   const root = hostFailing();
   expect(runFirst(planOf(args), root).code).toBe(0);
+  expect(readFileSync(root.path('/var/calls'), 'utf8')).toMatch(calls);
+});
+
+test.each([
+  ['--docker', /exec c1 pg_ctl stop\n.* stop -t 9\d c1\n[\s\S]* kill c1/],
+  ['--container-runtime-endpoint /c.sock', /exec c1 pg_ctl stop\n.* stop --timeout 9\d c1\n[\s\S]* rmp /],
+])('with %s a container gets its preStop hook and its grace period first', (args, calls) => {
+  const root = hostFailing();
+  expect(runFirst(stopPods(args), root).code).toBe(0);
   expect(readFileSync(root.path('/var/calls'), 'utf8')).toMatch(calls);
 });
 

@@ -55,6 +55,9 @@ it('k3s without uninstall scripts is ended before its files are removed', () => 
     absentActions({ ...noTraces, paths }, places).map((action) =>
       action.kind === 'run' ? action.what.split(/[,:]/)[0] : action.kind,
     );
-  expect(kinds([formerAgentUnit])).toEqual(['end k3s and its pods', 'remove the files of k3s']);
+  expect(kinds([formerAgentUnit])).toEqual([
+    'end the pods within their grace periods',
+    'remove the files of k3s',
+  ]);
   expect(kinds(['/etc/rancher/k3s'])).toEqual(['remove the files of k3s']);
 });
