@@ -6,6 +6,7 @@ import { agentNode, apiReady, k3sNodes } from '../../src/k3s/facts/nodes.ts';
 import { binaryPath, defaultDataFolder } from '../../src/k3s/rules/paths.ts';
 import { defaultK3sVersion, realReleases } from '../fleet/k3s-artifacts.ts';
 import { variant } from '../fleet/variants.ts';
+import { attach, pod, podHost, volume } from '../k3s/node/pod-host.ts';
 import { type Ended, endedAs, ofKind } from './fleet-cli.ts';
 import {
   clusterNodes,
@@ -231,6 +232,25 @@ printf '%s\\n--\\n%s' "$answer" "$after"`,
     ]);
     expect(removed.code, removed.stderr).toBe(0);
     expect(await on(lab, 'server-1', 'k3s kubectl get ns web --ignore-not-found')).toBe('');
+  });
+
+  test.skipIf(realReleases() !== undefined).for([
+    ['stop --pods --yes', 'start'],
+    ['reset --yes --confirm lab', undefined],
+  ])('%s: a pod that serves a volume ends after its user on another node', async ([command = '', next]) => {
+    const given = (node: string, ...scripts: readonly string[]): Promise<string> =>
+      on(
+        lab,
+        node,
+        ['set -e; rm -rf /run/k3s/containerd /srv/*; mkdir /srv/disk', podHost, ...scripts].join('\n'),
+      );
+    const notesEnd = (seconds: number): string => `trap 'sleep ${seconds}; note $(date +%s%N); exit' INT`;
+    await given('server-1', pod('db', notesEnd(3), { signal: 'SIGINT' }), attach(volume('db')));
+    await given('agent-1', pod('replica', notesEnd(0), { signal: 'SIGINT' }));
+    await lab.cli.run(command.split(' '), { expect: 0 });
+    const endOn = async (node: string): Promise<bigint> => BigInt(await on(lab, node, 'cat /srv/notes'));
+    expect(await endOn('agent-1')).toBeGreaterThan(await endOn('server-1'));
+    if (next !== undefined) await lab.cli.run([next], { expect: 0 });
   });
 });
 
