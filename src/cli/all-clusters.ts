@@ -144,6 +144,7 @@ const permissions: readonly OwnFlagKey[] = [
   'forceBootstrap',
   'allowRemovedApis',
   'acceptUnavailable',
+  'confirm',
   'allowOlderCommit',
   'refuseOlderCommit',
 ];

@@ -40,8 +40,8 @@ export interface Run {
   /** For built-in scripts that are or may be a danger: it identifies the script in approvals and saved plans. Default: `what`. */
   readonly subject?: DangerSubject;
   /**
-   * The volumes or claims of applications that it deletes. The engine performs it only in a run with `mayDeleteData`, whatever plan was
-   * approved.
+   * The data of applications that it deletes: `the claim shop/db`. The engine performs it only in a run with `mayDeleteData`, whatever
+   * plan was approved.
    */
   readonly deletesData?: readonly string[];
   /** See `plural` of a danger. */
@@ -260,6 +260,10 @@ interface Pause {
   /** Waits for a line on the terminal instead. The line is the output of the action. */
   readonly prompt?: { readonly text: string; readonly isPrivate: boolean };
   readonly durationMs: number;
+}
+
+export function dataDeletedBy(actions: readonly Action[]): readonly string[] {
+  return actions.flatMap((action) => (action.kind === 'run' && action.deletesData) || []);
 }
 
 /** Makes a wait whose condition has the type of its fact. */

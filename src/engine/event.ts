@@ -250,6 +250,11 @@ export const eventSchemas = [
     ),
     actions: Type.Optional(Type.Array(Type.String(), { description: 'The actions, in order.' })),
     dangers,
+    deletesData: Type.Optional(
+      Type.Array(Type.String(), {
+        description: "The data of applications that it deletes. A run needs the cluster's name for that.",
+      }),
+    ),
     allDanger: flag('`dangers` covers all of the actions.'),
     knownAfterApply: Type.Optional(
       Type.Boolean({

@@ -81,6 +81,8 @@ export interface PlanOptions extends OperationOptions {
 
 export interface ApplyOptions extends PlanOptions {
   readonly confirm: Confirm;
+  /** Required if the plan deletes data, such as a chart with volumes. Must equal the name of the cluster. */
+  readonly clusterName?: string;
 }
 
 export interface UpgradeOptions
@@ -89,6 +91,7 @@ export interface UpgradeOptions
     | 'emit'
     | 'signal'
     | 'confirm'
+    | 'clusterName'
     | 'now'
     | 'allowRemovedApis'
     | 'acceptUnavailable'

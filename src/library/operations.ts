@@ -116,7 +116,7 @@ export function apply(cluster: Cluster, options: ApplyOptions): Promise<Result> 
     'apply',
     cluster,
     options,
-    { ...planTypes, confirm: ['a function'] },
+    { ...planTypes, confirm: ['a function'], clusterName: 'a string' },
     async (loaded, context) => resultOf(await applyCluster(loaded, options, context)),
   );
 }
@@ -169,6 +169,7 @@ function withDates({ startedAt, endedAt, git, ...entry }: ReportedEntry): Histor
 export function upgrade(cluster: Cluster, options: UpgradeOptions): Promise<Result> {
   const types: OptionTypes<UpgradeOptions> = {
     confirm: ['a function'],
+    clusterName: 'a string',
     to: 'a string',
     upgradePath: '"auto" or a list of strings',
     now: 'a boolean',

@@ -164,7 +164,6 @@ export interface Desired {
   readonly digests?: KeyedDigests;
   readonly forks?: number;
   readonly oneByOne?: true;
-  readonly mayDeleteData?: boolean;
   /** Called whenever the arguments of a task are checked. */
   readonly onCheckArgs?: () => void;
   /** Default: the hosts count as other machines, whose tasks are sent together. */
@@ -239,7 +238,6 @@ export async function opened(
     digests: desired.digests,
     forks: desired.forks,
     oneByOne: desired.oneByOne,
-    mayDeleteData: desired.mayDeleteData,
   });
   onTestFinished(() => run.close());
   return { run, events };

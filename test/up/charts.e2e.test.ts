@@ -151,7 +151,17 @@ test('a chart that left the list is uninstalled, but not one with data until it 
   expect(await get('configmap -n shop -o name')).not.toContain('greeting');
   expect(await get('pvc -n shop -o name')).toContain('data');
   await wanted({ name: 'web', state: 'absent' });
-  expect(warnings(await lab.cli.up())).toEqual([]);
+  const saved = path.join(lab.nodes.directory, 'absent.plan');
+  expect((await lab.cli.run(['plan', '--out', saved], { expect: 2 })).stdout).toMatch(
+    /! Delete the data of the claim shop\/data \(\d+\wi\)/,
+  );
+  expect((await lab.cli.up({ expect: 1 })).stdout).toContain('DATA_WOULD_BE_DELETED');
+  const { stderr } = await lab.cli.run(['up', saved], { expect: 64 });
+  expect(await get('pvc -n shop -o name')).toContain('data');
+  const [, name = ''] = /DATA_WOULD_BE_DELETED.*--confirm (\S+)/s.exec(stderr) ?? [];
+  expect(
+    warnings(await lab.cli.run(['up', saved, '--confirm', name, '--output', 'json'], { expect: 0 })),
+  ).toEqual([]);
   expect(await get('pvc,deployments -n shop -o name')).toBe('');
   expect(await get('secrets -n kube-system -l fleet.k3s/chart -o name')).toBe('');
   expect(endedAs((await lab.cli.up()).events, 'changed')).toEqual([]);

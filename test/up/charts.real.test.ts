@@ -189,7 +189,8 @@ describe.skipIf(realReleases() === undefined)('charts on a server and an agent, 
       ['shop', 'pages'].map((name) => ({ name, state: 'absent' })),
       minor,
     );
-    expect(warned(await lab.cli.up())).toBe('');
+    const deletion = await lab.cli.run(['up', '--confirm', 'k3s-ansible', '--output', 'json'], { expect: 0 });
+    expect(warned(deletion)).toBe('');
     expect(await kube('get', 'deployments,persistentvolumeclaims', '-o', 'name')).toBe('');
     expect(await changed()).toEqual([]);
   });

@@ -108,7 +108,7 @@ export const clusterCommands = [
       { name: '[plan]', description: 'A plan file from `fleet plan --out FILE`.', completes: 'file' },
     ],
     groups: [...waveGroups, 'queue'],
-    flags: [...upPermissions, ...startAt],
+    flags: [...upPermissions, confirm, ...startAt],
     usual: ['inventory', 'yes', 'limit', 'diff', 'extra-vars', 'ask-become-pass', 'all', 'verbose'],
     examples: [
       ['Show the plan for ./inventory.yml, ask, and apply it', 'fleet up'],
@@ -149,6 +149,7 @@ export const clusterCommands = [
       allowRemovedApis,
       acceptUnavailable,
       ...olderCommit,
+      confirm,
     ],
     usual: ['to', 'inventory', 'upgrade-path', 'check', 'yes', 'all'],
     examples: [

@@ -14,7 +14,10 @@ export const deletionNotConfirmed = declareError('DATA_WOULD_BE_DELETED', {
   explanation:
     'A change would delete volumes of applications. Approving a plan does not allow that: it needs the name of the cluster, and for a removal also --delete-volumes.',
   message: ({ data }: { data: readonly string[] }) =>
-    `stopped before the deletion of data that was not confirmed: ${nameList(data)}`,
-  fix: 'The data is still there. Run the command again: it lists the volumes, and says how to keep or delete them.',
-  example: { data: ['/var/lib/rancher/k3s/storage/pvc-1f0e_shop_data-db-0'] },
+    `stopped before deleting ${nameList(data)}, which needs the name of the cluster`,
+  fix: 'The data is still there. To keep it, take back the change that deletes it: --check shows that change. To delete it, run the command for this cluster alone, with --confirm and its name.',
+  library: {
+    fix: 'The data is still there. To keep it, take back the change that deletes it. To delete it, set the option clusterName.',
+  },
+  example: { data: ['the claim shop/data-db-0'] },
 });

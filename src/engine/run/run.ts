@@ -82,9 +82,12 @@ export class Run {
     return this.#run('plan');
   }
 
-  /** @param approval of a plan: the run stops before a danger that the plan did not list */
-  apply(approval?: Approval): Promise<RunResult> {
-    return this.#run('apply', approval);
+  /**
+   * @param approval of a plan: the run stops before a danger that the plan did not list
+   * @param mayDeleteData allows the actions with `deletesData`: the user has confirmed the deletion, or has written the playbook
+   */
+  apply(approval?: Approval, mayDeleteData?: boolean): Promise<RunResult> {
+    return this.#run('apply', approval, mayDeleteData);
   }
 
   /** The hosts after the last plan or apply, over its connections. */
@@ -92,7 +95,7 @@ export class Run {
     return this.#lastContext && this.#betweenWaves(this.#lastContext);
   }
 
-  async #run(mode: 'plan' | 'apply', approval?: Approval): Promise<RunResult> {
+  async #run(mode: 'plan' | 'apply', approval?: Approval, mayDeleteData?: boolean): Promise<RunResult> {
     const startedAt = Date.now();
     const states = new Map<string, HostState>();
     const authority = new RunAuthority(this.options, {
@@ -109,7 +112,7 @@ export class Run {
         ),
     });
     this.#locks = authority.locks;
-    const context: RunContext = this.#context(mode, states, authority, approval);
+    const context: RunContext = { ...this.#context(mode, states, authority, approval), mayDeleteData };
     this.#lastContext = context;
     const fail = (error: FleetError): void => {
       this.#emit({ kind: 'run-failed', error: error.toFault() });
@@ -269,7 +272,6 @@ export class Run {
       predictions: this.#predictions,
       isControlNode: (host) => this.#initialFacts.isControlNode(host),
       oneByOne: this.options.oneByOne,
-      mayDeleteData: this.options.mayDeleteData,
       summarize: this.options.summarize,
       running: this.#running,
       extraVars,

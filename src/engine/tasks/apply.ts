@@ -1,4 +1,5 @@
 import { FleetError } from '../../core/errors.ts';
+import { dataDeletedBy } from '../action.ts';
 import { type Outcome, type PendingChange, perform } from '../actions/perform.ts';
 import type { ActingTask } from '../actions/perform-context.ts';
 import { notPlanned } from '../approval/approval.ts';
@@ -141,7 +142,7 @@ export class Applier {
 
   #refusal({ ready, change }: TaskChange): FleetError | undefined {
     const { mayDeleteData, unapproved } = this.context;
-    const data = change.actions.flatMap((action) => (action.kind === 'run' && action.deletesData) || []);
+    const data = dataDeletedBy(change.actions);
     if (data.length > 0 && mayDeleteData !== true) return new FleetError(deletionNotConfirmed({ data }));
     // A `rescue` is not part of the plan, and must be free to undo a failed change.
     if (unapproved === undefined || ready.scope.has('ansible_failed_result')) return undefined;

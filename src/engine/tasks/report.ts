@@ -1,6 +1,7 @@
 import type { FleetError } from '../../core/errors.ts';
 import { maskSecretArguments } from '../../core/given-secrets.ts';
 import { type Origin, withHiddenParts } from '../../core/secret.ts';
+import { dataDeletedBy } from '../action.ts';
 import { describeAction } from '../actions/action-text.ts';
 import { changeDigests } from '../approval/change-digest.ts';
 import { dangersOf, isAllDanger, possibleDangers } from '../approval/detect-dangers.ts';
@@ -147,6 +148,7 @@ export class TaskReport {
     const { task, startedAt, secrets = [] } = named;
     const { change, error, output, knownAfterApply, rescued } = ending;
     const hide = (text: string, origin: Origin): string => maskSecretArguments(text, secrets, origin);
+    const data = dataDeletedBy((change ?? ending.presumed?.change)?.actions ?? []);
     const shown = task.noLog
       ? { because: hiddenText, error: error && { ...error.toFault(), message: hiddenText } }
       : {
@@ -155,6 +157,7 @@ export class TaskReport {
           writes:
             this.context.digests &&
             change?.actions.flatMap((action) => (action.kind === 'write' ? hide(action.path, 'own') : [])),
+          deletesData: data.length === 0 ? undefined : [...data],
           allDanger: (change && isAllDanger(change)) || undefined,
           diff: task.diff === false ? undefined : change?.diff?.map((diff) => shownDiff(diff, hide)),
           output: output && hide(output, 'outside'),

@@ -68,8 +68,6 @@ export interface TaskOptions {
   readonly checkArgs: CheckArgs;
   /** Fires once for Ctrl-C: running tasks are completed, and no new one is started. */
   readonly signal: AbortSignal;
-  /** Allows the actions with `deletesData`: the user has confirmed that deletion, or has written the playbook. */
-  readonly mayDeleteData?: boolean;
   /** Marks each planned change with a digest, so that plans can be compared. */
   readonly digests?: Digests;
   /** Describes changes for plans and logs. Without it, they show the names of the tasks. */
@@ -127,4 +125,6 @@ export interface RunContext extends TaskOptions {
   readonly onFailure?: (step: AnyStep) => void;
   /** Returns the dangers that the approved plan did not list. Absent in a run without an approved plan. */
   readonly unapproved?: Approval['unnamed'];
+  /** See `Run.apply`. */
+  readonly mayDeleteData?: boolean;
 }

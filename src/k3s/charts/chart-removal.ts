@@ -1,6 +1,6 @@
 import { sh } from '../../core/shell.ts';
 import type { Action, DelayWatch, Wait } from '../../engine/action.ts';
-import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
+import { type DangerSubject, dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import { waitOnApi } from '../node/wait-obstacles.ts';
 import { kubectl } from '../rules/paths.ts';
 import { chartUninstallFailed } from './error-codes.ts';
@@ -41,12 +41,23 @@ export function planRemovals(
   };
 }
 
-export function removalActions(chart: HelmChart, delay: DelayWatch): readonly Action[] {
+/** Known charts whose custom resources are only settings. Those of any other chart may stand for databases or volumes. */
+const withoutData: readonly string[] = ['metallb', 'cert-manager'];
+
+export function removalActions(
+  chart: HelmChart,
+  holdings: readonly Holding[],
+  delay: DelayWatch,
+): readonly Action[] {
   const { name } = chart;
+  const data = holdings.filter(({ kind }) => kind !== 'crds' || !withoutData.includes(name));
   return [
     {
       kind: 'run',
       what: `uninstall the chart ${name}`,
+      ...(data.length === 0
+        ? {}
+        : { deletesData: [`the data of the chart ${name} (${holdingsText(data)})`] }),
       danger: 'none',
       // The wait below finds the HelmChart by this label.
       script: sh`${kubectl} label helmcharts.helm.cattle.io ${name} -n kube-system --overwrite ${`${jobLabel}=${name}`} > /dev/null || exit 1
@@ -88,13 +99,31 @@ export function goneWait({ name, targetNamespace }: HelmChart, delay: DelayWatch
   });
 }
 
-export function removalDanger({ name }: HelmChart, holdings: readonly Holding[]): KnownDanger {
-  const data = holdings.length === 0 ? '' : `, also ${holdingsText(holdings)}`;
-  const held = holdings.flatMap((one) => (one.kind === 'claim' ? [one.kind, one.name] : [one.kind]));
-  return {
+/** Each claim has a line of its own. */
+export function removalDangers(
+  { name, targetNamespace }: HelmChart,
+  holdings: readonly Holding[],
+): readonly KnownDanger[] {
+  const others = holdings.filter(({ kind }) => kind !== 'claim');
+  const data = others.length === 0 ? '' : `, also ${holdingsText(others)}`;
+  const removal = (subject: DangerSubject, what: string): KnownDanger => ({
     kind: 'removes',
-    subject: dangerSubject('chart', name, ...held),
-    what: `uninstall the chart ${name} with all its objects${data}`,
+    subject,
+    what,
     cluster: true,
-  };
+  });
+  return [
+    removal(
+      dangerSubject('chart', name, ...others.map(({ kind }) => kind)),
+      `uninstall the chart ${name} with all its objects${data}`,
+    ),
+    ...holdings.flatMap((one) =>
+      one.kind === 'claim'
+        ? removal(
+            dangerSubject('claim', targetNamespace, one.name),
+            `delete the data of the claim ${targetNamespace}/${one.name}${one.size ? ` (${one.size})` : ''}`,
+          )
+        : [],
+    ),
+  ];
 }

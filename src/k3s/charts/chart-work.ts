@@ -6,7 +6,7 @@ import { changedSecret } from '../node/shown-settings.ts';
 import { versionStep } from '../rules/chart-version.ts';
 import { chartActions, installWaits, loginAction, runningWaits } from './chart-actions.ts';
 import { chartMovedRefusal, chartTakenRefusal } from './chart-refusals.ts';
-import { goneWait, releaseAction, removalActions, removalDanger } from './chart-removal.ts';
+import { goneWait, releaseAction, removalActions, removalDangers } from './chart-removal.ts';
 import { isSameSpec, type NextSpec, nextSpec, specDiff, withDigest } from './chart-spec.ts';
 import { accessSecretName, type DesiredChart, secretDigest } from './desired-chart.ts';
 import type { HelmChart, HelmCharts } from './facts/helm-charts.ts';
@@ -44,10 +44,10 @@ export class ChartWork {
   }
 
   remove(chart: HelmChart, holdings: readonly Holding[]): void {
-    this.actions.push(...removalActions(chart, this.delay));
+    this.actions.push(...removalActions(chart, holdings, this.delay));
     this.reasons.push(`${chart.name} is no longer in the inventory or is marked absent`);
     this.phrases.push(`uninstall the chart ${chart.name}`);
-    this.dangers.push(removalDanger(chart, holdings));
+    this.dangers.push(...removalDangers(chart, holdings));
     this.after = this.after.filter((one) => one !== chart);
     this.isOnlyWaiting = false;
   }

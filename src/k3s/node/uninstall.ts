@@ -145,7 +145,7 @@ walk_all; read_mounts "$kubelet"`;
 export function deleteFiles(places: K3sPlaces, { paths, volumes }: K3sTraces): Run {
   return {
     ...longRun,
-    ...(volumes.length === 0 ? {} : { deletesData: volumes }),
+    ...(volumes.length === 0 ? {} : { deletesData: volumes.map((path) => `the volume ${path}`) }),
     what: `remove the files of k3s: ${paths.join(', ')}`,
     script: sh`${removeGuard(places.systemdFolder)}
 ${walkOfAllFiles(places)}

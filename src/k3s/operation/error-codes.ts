@@ -1,6 +1,8 @@
 import { declareError } from '../../core/declare-error.ts';
 import { formatDeadline } from '../../core/duration-text.ts';
 import { slowHostAdvice } from '../../core/timeout-factor.ts';
+import { nameList } from '../../core/wording.ts';
+import { deletionNotConfirmed } from '../../engine/approval/error-codes.ts';
 import { hostUnreachable } from '../../ssh/error-codes.ts';
 
 export const nobodyToConfirm = declareError('NOBODY_TO_ASK', {
@@ -20,6 +22,19 @@ export const clusterNameNeeded = nobodyToConfirm.variant({
   fix: ({ clusterName }) => `Add --yes --confirm ${clusterName}`,
   library: { fix: ({ clusterName }) => `Set the option clusterName to ${JSON.stringify(clusterName)}.` },
   example: { summary: 'fleet reset destroys a cluster', clusterName: 'shop' },
+});
+
+const keepData = 'To keep the data, take back the change of the inventory that deletes it.';
+
+export const planDeletesData = deletionNotConfirmed.variant({
+  message: ({ data }: { data: readonly string[]; clusterName: string }) =>
+    `this plan deletes ${nameList(data)}, so it needs the name of the cluster`,
+  fix: ({ clusterName }) => `${keepData} To delete it, add --confirm ${clusterName}`,
+  library: {
+    fix: ({ clusterName }) =>
+      `${keepData} To delete it, set the option clusterName to ${JSON.stringify(clusterName)}.`,
+  },
+  example: { data: ['the claim shop/data-db-0'], clusterName: 'shop' },
 });
 
 export const wrongCluster = declareError('WRONG_CLUSTER', {

@@ -1,5 +1,6 @@
 import { FleetError, usageError } from '../../core/errors.ts';
 import { whyFailed } from '../../core/system-failure.ts';
+import { nameList } from '../../core/wording.ts';
 import { Approval } from '../../engine/approval/approval.ts';
 import type { StampedEvent } from '../../engine/event.ts';
 import { type Journal, openJournal } from '../../engine/events/journal.ts';
@@ -22,6 +23,7 @@ import {
   journalIncomplete,
   nobodyToConfirm,
   oldClusterName,
+  planDeletesData,
   wrongCluster,
 } from './error-codes.ts';
 import { journalFolder } from './journals.ts';
@@ -30,6 +32,8 @@ import { summarizeChange } from './summarize-change.ts';
 /** Plays that are ready to run. */
 export interface PreparedRun extends Omit<RunOptions, 'emit' | 'signal'> {
   readonly recorder?: HistoryRecorder;
+  /** See `Run.apply`. Default: only if the user gives the name of the cluster. */
+  readonly mayDeleteData?: boolean;
   /** Looks at the hosts once more, before the run's connections are closed. */
   readonly afterwards?: (outcome: RunOutcome, reader: FactReader) => Promise<void>;
 }
@@ -39,7 +43,7 @@ export interface ApprovalOptions {
   readonly dryRun?: boolean;
   /** Apply without a plan or confirmation. With the `Approval` of an earlier plan, the run stops before any danger that it lacks. */
   readonly approved?: boolean | Approval;
-  /** Operations that destroy a cluster's data need its name: here, or as the answer of `confirm`. */
+  /** Destroying a cluster or deleting an application's data needs the name of the cluster: here, or as the answer of `confirm`. */
   readonly clusterName?: string;
 }
 
@@ -75,83 +79,91 @@ export function applyRun(
   return withRun(prepared, context, (run) => run.apply(approved instanceof Approval ? approved : undefined));
 }
 
-/** Plans, asks for confirmation, and applies. @throws FleetError NOBODY_TO_ASK */
-export async function confirmAndApply(
-  prepared: PreparedRun,
-  question: string,
-  options: ApprovalOptions,
-  context: OperationContext,
-): Promise<RunOutcome> {
-  if (options.approved || options.dryRun) return applyRun(prepared, options, context);
-  const { confirm } = context;
-  if (confirm === undefined) {
-    throw usageError(nobodyToConfirm({ command: prepared.command }));
-  }
-  return applyIfConfirmed(
-    prepared,
-    context,
-    async (request) => (await confirm({ ...request, question })) === true,
-  );
-}
-
-interface ClusterNames {
+interface NamedRun extends PreparedRun {
   readonly shownName: () => Promise<string>;
   /** This name and the next are accepted with a warning, because scripts pass them. */
-  readonly clusterName: string;
+  readonly clusterName?: string;
   readonly clusterContext?: string;
 }
 
 /**
- * Like `confirmAndApply`, and requires the name of the cluster, so that the wrong one is not destroyed.
- * @param texts.summary for the error without a name: `fleet reset destroys a cluster`
- * @param texts.deletesData the user is confirming that applications lose their volumes
- * @throws FleetError NOBODY_TO_ASK or WRONG_CLUSTER
+ * Plans, asks for confirmation, and applies. A plan that deletes data is confirmed with the name of the cluster.
+ * @throws FleetError NOBODY_TO_ASK, WRONG_CLUSTER or DATA_WOULD_BE_DELETED
  */
-export async function confirmByNameAndApply(
-  unconfirmed: PreparedRun & ClusterNames,
-  texts: { readonly summary: string; readonly question: string; readonly deletesData?: boolean },
+export async function confirmAndApply(
+  prepared: NamedRun,
+  question: string,
   options: ApprovalOptions,
   context: OperationContext,
 ): Promise<RunOutcome> {
-  const prepared = { ...unconfirmed, mayDeleteData: texts.deletesData };
   if (options.dryRun) return planRun(prepared, context);
-  const clusterName = await prepared.shownName();
-  const { question } = texts;
-  if (options.clusterName !== undefined) {
-    requireName(prepared, clusterName, options.clusterName, context);
-    return confirmAndApply(prepared, question, options, context);
-  }
+  const run = await withGivenName(prepared, options, context);
+  if (options.approved) return applyRun(run, options, context);
   const { confirm } = context;
-  const nameNeeded = clusterNameNeeded({ summary: texts.summary, clusterName });
-  if (options.approved || confirm === undefined) throw usageError(nameNeeded);
-  return applyIfConfirmed(prepared, context, async (request) => {
-    const answer = await confirm({ ...request, question, clusterName });
-    // The callback of the library can only say yes or no.
-    if (typeof answer !== 'string') throw usageError(nameNeeded);
-    requireName(prepared, clusterName, answer, context);
-    return true;
+  if (confirm === undefined) throw usageError(nobodyToConfirm({ command: run.command }));
+  return applyIfConfirmed(run, context, async (request) => {
+    const data = run.mayDeleteData === undefined ? dataDeletedIn(request.plan) : [];
+    if (data.length === 0) return (await confirm({ ...request, question })) === true;
+    const clusterName = await run.shownName();
+    const answer = await confirm({ ...request, question: `This deletes ${nameList(data)}.`, clusterName });
+    if (answer === true) throw usageError(planDeletesData({ data, clusterName }));
+    return answer;
   });
 }
 
-function requireName(
-  accepted: ClusterNames,
-  clusterName: string,
-  answer: string,
+/**
+ * Like `confirmAndApply`, and always requires the name of the cluster, so that the wrong one is not destroyed.
+ * @param texts.summary for the error without a name: `fleet reset destroys a cluster`
+ * @throws FleetError NOBODY_TO_ASK or WRONG_CLUSTER
+ */
+export async function confirmByNameAndApply(
+  prepared: NamedRun,
+  { summary, question }: { readonly summary: string; readonly question: string },
+  options: ApprovalOptions,
   context: OperationContext,
-): void {
-  if (answer === clusterName) return;
-  if (answer !== accepted.clusterName && answer !== accepted.clusterContext)
-    throw usageError(wrongCluster({ clusterName, answer }));
-  warn(context, oldClusterName({ clusterName, given: answer }));
+): Promise<RunOutcome> {
+  if (options.dryRun || options.clusterName !== undefined)
+    return confirmAndApply(prepared, question, options, context);
+  const clusterName = await prepared.shownName();
+  const { confirm } = context;
+  const nameNeeded = clusterNameNeeded({ summary, clusterName });
+  if (options.approved || confirm === undefined) throw usageError(nameNeeded);
+  return applyIfConfirmed(prepared, context, async (request) => {
+    const answer = await confirm({ ...request, question, clusterName });
+    if (answer === true) throw usageError(nameNeeded);
+    return answer;
+  });
+}
+
+function dataDeletedIn(plan: readonly StampedEvent[]): readonly string[] {
+  return plan.flatMap((event) => (event.kind === 'task-finished' && event.deletesData) || []);
+}
+
+/** The only way in which one of fleet's operations gets `mayDeleteData`. @throws FleetError WRONG_CLUSTER */
+async function withGivenName(
+  prepared: NamedRun,
+  { clusterName: given }: Pick<ApprovalOptions, 'clusterName'>,
+  context: OperationContext,
+): Promise<NamedRun> {
+  if (given === undefined) return prepared;
+  const clusterName = await prepared.shownName();
+  if (given !== clusterName) {
+    if (given !== prepared.clusterName && given !== prepared.clusterContext)
+      throw usageError(wrongCluster({ clusterName, answer: given }));
+    warn(context, oldClusterName({ clusterName, given }));
+  }
+  return { mayDeleteData: true, ...prepared };
 }
 
 /** Plans, and applies without confirmation unless `verify` throws because the plan is not the approved one. */
-export function verifyAndApply(
-  prepared: PreparedRun,
+export async function verifyAndApply(
+  unnamed: NamedRun,
   verify: (plan: readonly StampedEvent[]) => void,
-  { dryRun }: ApprovalOptions,
+  options: ApprovalOptions,
   context: OperationContext,
 ): Promise<RunOutcome> {
+  const { dryRun } = options;
+  const prepared = await withGivenName(unnamed, options, context);
   return withRun(prepared, context, async (run) => {
     if (!dryRun) prepared.recorder?.expectApply();
     const planned = await run.plan();
@@ -160,15 +172,18 @@ export function verifyAndApply(
     verify(planned.plan);
     if (planned.status === 'unchanged') note(context, 'Nothing to change.');
     if (planned.status === 'unchanged' || dryRun) return planned;
+    const data = prepared.mayDeleteData ? [] : dataDeletedIn(planned.plan);
+    if (data.length > 0) throw usageError(planDeletesData({ data, clusterName: await prepared.shownName() }));
     context.emit({ kind: 'plan-ready', events: planned.plan, purpose: 'apply' });
     return run.apply(new Approval(planned.plan));
   });
 }
 
+/** @param ask returns yes, no, or a name of the cluster */
 function applyIfConfirmed(
-  prepared: PreparedRun,
+  prepared: NamedRun,
   context: OperationContext,
-  isConfirmed: (request: Omit<ConfirmRequest, 'question'>) => Promise<boolean>,
+  ask: (request: Omit<ConfirmRequest, 'question'>) => Promise<boolean | string>,
 ): Promise<RunOutcome> {
   return withRun(prepared, context, async (run) => {
     prepared.recorder?.expectApply();
@@ -179,9 +194,10 @@ function applyIfConfirmed(
     const hasFailedHosts = errors.length > 0;
     if (!hasWork(countPlan(plan))) return { ...planned, status: hasFailedHosts ? 'failed' : 'unchanged' };
     throwRefusal(prepared);
-    if (!(await unlessAborted(context.signal, () => isConfirmed({ plan, hasFailedHosts }))))
-      return { ...planned, status: 'declined' };
-    return run.apply(new Approval(plan));
+    const answer = await unlessAborted(context.signal, () => ask({ plan, hasFailedHosts }));
+    if (answer === false) return { ...planned, status: 'declined' };
+    const confirmed = await withGivenName(prepared, answer === true ? {} : { clusterName: answer }, context);
+    return run.apply(new Approval(plan), confirmed.mayDeleteData);
   });
 }
 
@@ -196,7 +212,7 @@ async function withRun(
   context: OperationContext,
   use: (run: {
     plan(): Promise<RunOutcome>;
-    apply(approval?: Approval): Promise<RunOutcome>;
+    apply(approval?: Approval, mayDeleteData?: boolean): Promise<RunOutcome>;
   }) => Promise<RunOutcome>,
 ): Promise<RunOutcome> {
   if (context.signal.aborted) throw new Interrupted();
@@ -228,12 +244,12 @@ async function withRun(
   try {
     const outcome = await use({
       plan: async () => outcomeOf(await run.plan()),
-      apply: async (approval) => {
+      apply: async (approval, mayDeleteData = prepared.mayDeleteData) => {
         if (prepared.recorder !== undefined) prepared.recorder.approval = approval;
         journal = startJournal(run.id, context);
         record = (event) => journal?.append(event);
         for (const event of plan) record(event);
-        return outcomeOf(await run.apply(approval));
+        return outcomeOf(await run.apply(approval, mayDeleteData));
       },
     });
     if (run.reader !== undefined) await prepared.afterwards?.(outcome, run.reader);

@@ -58,7 +58,7 @@ function deleteClaims(volumes: readonly PinnedVolume[], server: string): Run {
     kind: 'run',
     what: 'delete the claims and PersistentVolumes of that data: a StatefulSet then gets an empty volume',
     subject: dangerSubject('claims'),
-    deletesData: names,
+    deletesData: names.map((name) => `the PersistentVolume ${name}`),
     host: server,
     script: lines(
       sh`set -e`,

@@ -110,10 +110,10 @@ export async function removeNodes(
   const playbook = { command: 'remove', playbook: 'remove', inputs, activity } as const;
   const run = await prepareClusterRun(loaded, playbook, options, context);
   const loss = `the data of ${count(directories.length, 'local volume')}`;
-  const texts = { summary: `this removal deletes ${loss}`, question: `This deletes ${loss}.`, deletesData };
-  const outcome = await (deletesData || options.clusterName !== undefined
+  const texts = { summary: `this removal deletes ${loss}`, question: `This deletes ${loss}.` };
+  const outcome = await (deletesData
     ? confirmByNameAndApply(run, texts, options, context)
-    : confirmAndApply(run, 'Remove them?', options, context));
+    : confirmAndApply({ ...run, mayDeleteData: false }, 'Remove them?', options, context));
   if (gone.length > 0 && succeeded(outcome)) warn(context, credentialsWarning(gone, observed.tokens ?? []));
   return { ...outcome, hosts: [...leaving, ...unreachable].map(({ name }) => name) };
 }

@@ -28,7 +28,6 @@ export async function resetCluster(
   const texts = {
     summary: 'fleet reset destroys a cluster',
     question: `This removes k3s and everything in the cluster from ${count(hosts.length, 'host')}: ${nameList(hosts, 12)}.`,
-    deletesData: true,
   };
   const finished = new Set<string>();
   const emit: OperationContext['emit'] = (event) => {

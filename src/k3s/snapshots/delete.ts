@@ -35,7 +35,7 @@ export async function deleteSnapshot(
     cluster: loaded.cluster(),
   };
   return confirmAndApply(
-    await prepareStep(loaded, task, options, context),
+    { ...(await prepareStep(loaded, task, options, context)), shownName: loaded.shownName },
     'Delete it permanently?',
     options,
     context,

@@ -129,11 +129,10 @@ describe('an action that deletes data', () => {
   });
 
   test('is performed in a run that may delete data', async () => {
-    const { result, has } = await approved({ volume: '' }, '- wipe:\n', {
-      steps: [wipe],
-      mayDeleteData: true,
-    });
-    expect([result.status, has('volume')]).toEqual(['changed', false]);
+    const where = await here({ volume: '' });
+    const { run } = await opened(where, play('- wipe:\n'), { steps: [wipe] });
+    expect((await run.apply(undefined, true)).status).toBe('changed');
+    expect(existsSync(join(where.folder, 'volume'))).toBe(false);
   });
 });
 

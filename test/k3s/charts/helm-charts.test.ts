@@ -5,6 +5,7 @@ import { gunzipSync } from 'node:zlib';
 import { afterAll, describe, expect, it } from 'vitest';
 import { Secret } from '../../../src/core/secret.ts';
 import type { Delay, Wait } from '../../../src/engine/action.ts';
+import { dataDeletedBy } from '../../../src/engine/action.ts';
 import type { HostView } from '../../../src/engine/step.ts';
 import { installWaits } from '../../../src/k3s/charts/chart-actions.ts';
 import { chartFiles } from '../../../src/k3s/charts/chart-files.ts';
@@ -298,12 +299,24 @@ describe('charts that left the inventory', () => {
     expect(gone).toMatchObject({
       dangers: [
         { what: 'uninstall the chart db-users with all its objects' },
-        {
-          subject: { type: 'chart', values: ['db', 'claim', 'data-db-0'] },
-          what: 'uninstall the chart db with all its objects, also PersistentVolumeClaim data-db-0',
-        },
+        { subject: { type: 'chart', values: ['db'] }, what: 'uninstall the chart db with all its objects' },
+        { what: expect.stringMatching(/^delete the data of the claim \w+\/data-db-0$/) },
       ],
     });
+  });
+
+  it.each([
+    ['db', 'claim', true],
+    ['db', 'crds', true],
+    ['metallb', 'crds', false],
+    ['metallb', 'volumes', true],
+  ] as const)('uninstalling %s with %s deletes data: %s', async (name, kind, deletes) => {
+    const there: InstalledCharts = {
+      ...(await installedWith({ ...web, name })),
+      holdings: new Map([[name, [kind === 'claim' ? { kind, name: 'data' } : { kind }]]]),
+    };
+    const plan = planOf(await hostWith([{ name, state: 'absent' }]), there);
+    expect(plan.verdict === 'change' && dataDeletedBy(plan.actions).length).toBe(Number(deletes));
   });
 });
 

@@ -48,7 +48,7 @@ test.each([
   const host = (await nodesOf({ agents: ['a1'], inputs }))('a1');
   const observed = { traces: { volumes: [directory] }, lists: new Map([['s1', [volumeOn(['a1'], more)]]]) };
   const plan = decided(k3sClaimsAbsentStep, observed, host);
-  expect(plan).toMatchObject({ actions: [{ deletesData: ['pvc-1'] }] });
+  expect(plan).toMatchObject({ actions: [{ deletesData: ['the PersistentVolume pvc-1'] }] });
   expect(scriptsIn(plan)).toContain('persistentvolume pvc-1');
   expect(scriptsIn(plan).includes('-n shop data-db-0')).toBe(hasClaim);
 });

@@ -30,6 +30,7 @@ const claims = new ObjectTable({
   release: annotation('meta.helm.sh/release-name'),
   instance: label('app.kubernetes.io/instance'),
   name: identity.name,
+  size: stringAt('.spec.resources.requests.storage'),
 });
 const enforcing = new ObjectTable({ name: identity.name }, 'enforces');
 
@@ -90,7 +91,7 @@ printf '%s\\n' "$found" | awk -F '\\t' '${chartTable.awk('namespace')} == "kube-
   command -v gzip > /dev/null || { echo "gzip is not installed, and fleet needs it to find the data of the chart $name" >&2; exit 9; }
   ${releaseJson(sh`$namespace`, sh`$name`, sh`$revision`)} | grep -oE ${kept} | sort -u | sed "s/^/in $name /"
   ${kubectlGet('persistentvolumeclaims')} -n "$namespace" ${claims.output} < /dev/null |
-    awk -F '\\t' -v name="$name" '${claims.awk('release')} == name || ${claims.awk('instance')} == name { print "holds", name, "PersistentVolumeClaim", ${claims.awk('name')} }'
+    awk -F '\\t' -v name="$name" '${claims.awk('release')} == name || ${claims.awk('instance')} == name { print "holds", name, "PersistentVolumeClaim", ${claims.awk('name')}, ${claims.awk('size')} }'
 done; [ $? != 9 ]`,
     parse: (answer) => ({
       found: parseHelmCharts(answer),
@@ -130,8 +131,8 @@ function holdingsIn(stdout: string): ReadonlyMap<string, readonly Holding[]> {
       all.set(chart, [...known, holding]);
   };
   for (const line of linesOf(stdout, 'holds')) {
-    const [chart = '', , name = ''] = line.split(' ');
-    add(chart, { kind: 'claim', name });
+    const [chart = '', , name = '', size] = line.split(' ');
+    add(chart, { kind: 'claim', name, size });
   }
   const withClaims = new Set(all.keys());
   for (const line of linesOf(stdout, 'in')) {
