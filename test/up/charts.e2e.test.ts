@@ -4,6 +4,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { variant } from '../fleet/variants.ts';
 import { type Ended, endedAs, ofKind } from './fleet-cli.ts';
 import { type Lab, on, startLab } from './lab.ts';
+import { onTerminal } from './terminal.ts';
 
 /** Charts live with the cluster: they are installed, upgraded, repaired and uninstalled, and none loses data on the way. */
 
@@ -156,6 +157,7 @@ test('a chart that left the list is uninstalled, but not one with data until it 
     /! Delete the data of the claim shop\/data \(\d+\wi\)/,
   );
   expect((await lab.cli.up({ expect: 1 })).stdout).toContain('DATA_WOULD_BE_DELETED');
+  expect((await onTerminal(lab.cli, ['up'], () => 'y')).after).toContain('WRONG_CLUSTER');
   const { stderr } = await lab.cli.run(['up', saved], { expect: 64 });
   expect(await get('pvc -n shop -o name')).toContain('data');
   const [, name = ''] = /DATA_WOULD_BE_DELETED.*--confirm (\S+)/s.exec(stderr) ?? [];

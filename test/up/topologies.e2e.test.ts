@@ -6,6 +6,7 @@ import { variant } from '../fleet/variants.ts';
 import { type Ended, endedAs, ofKind } from './fleet-cli.ts';
 import { clusterNodes, type Lab, on, serviceStarts, startLab } from './lab.ts';
 import { ReadyzWatch } from './readyz-watch.ts';
+import { onTerminal } from './terminal.ts';
 
 /** A cluster that grows from one server to five and shrinks back to one, by changes of the inventory. */
 
@@ -174,7 +175,7 @@ test('the removal of a host with a volume needs --delete-volumes and the name of
   expect((await remove(64, '--yes', '--delete-volumes')).stderr).toContain('needs the name of the cluster');
   expect((await remove(64, '--delete-volumes', '--confirm', 'other')).stderr).toContain('WRONG_CLUSTER');
   expect((await members()).voters).toContain('server-4');
-  await remove(0, '--delete-volumes', '--confirm', name);
+  expect((await onTerminal(lab.cli, ['remove', 'server-4', '--delete-volumes'], () => name)).code).toBe(0);
   await on(lab, 'server-4', 'test ! -e /var/lib/rancher');
   expect(await kubectl('get pv,pvc -o name')).toBe('persistentvolume/pvc-db\npersistentvolumeclaim/db');
 });
