@@ -18,6 +18,7 @@ function withFunctions(runtime: ShellScript, work: ShellScript): ShellScript {
   return sh`for unit in k3s k3s-agent k3s-node; do
   if [ -d /run/systemd/system ]; then systemctl stop "$unit.service"; else rc-service "$unit" stop; fi 2> /dev/null
 done
+# shellcheck disable=SC2317,SC2086 # eval calls the functions, and lists of process IDs are split
 (
 ${awaitJobs}
 ${volumeQueries}

@@ -62,6 +62,7 @@ for_mounts() {
   volume_mounts "$1" | {
     started=
     while read -r _ path; do "$2" "$path" < /dev/null > /dev/null 2>&1 & started="$started $!"; done
+    # shellcheck disable=SC2086 # a list of process IDs
     await_jobs "$3" $started || kill $started 2> /dev/null
   }
 }
