@@ -105,6 +105,7 @@ export { k3sFormerLabelsStep } from '../removal/former-labels.ts';
 export { k3sLeftoversStep } from '../removal/leftovers.ts';
 export { k3sNodeAbsentStep } from '../removal/node-absent.ts';
 export { k3sOtherRoleStep } from '../removal/other-role.ts';
+export { k3sRemovedAgentsStep } from '../removal/removed-agents.ts';
 export { k3sUnmanagedNodesStep } from '../removal/unmanaged-nodes.ts';
 export { k3sRollbackRecordStep } from '../rollback/record.ts';
 export { k3sRollbackStoppedStep } from '../rollback/stop-node.ts';
