@@ -84,10 +84,9 @@ describe.skipIf(realReleases() === undefined)(
       await kubectl('label node server-1 disk=ssd');
       await lab.cli.run(['remove', 'agent-1', '--yes'], { expect: 64 });
       await expectCleanStops(3);
-      const { stderr } = await lab.cli.run(['remove', 'agent-1', '--delete-volumes', '--confirm', 'shop'], {
+      await lab.cli.run(['remove', 'agent-1', '--delete-volumes', '--confirm', 'shop'], {
         expect: 0,
       });
-      process.stderr.write(stderr);
       await vi.waitFor(() => expect(sql("select to_regclass('rows') is null")).toBe('t'), patiently);
       expect((await kubectl('get pv -o name')).split('\n')).toHaveLength(1);
       await on(lab, 'agent-1', `test ! -e ${storage}`);
