@@ -272,7 +272,7 @@ describe('three servers and an agent', () => {
       await expire(['server-1'], admin, 7);
       const before = await readFile(lab.cli.kubeconfig, 'utf8');
       const { stdout } = await lab.cli.run(['plan'], { expect: 2 });
-      expect(stdout).toContain('certificates expire on');
+      expect(stdout).toContain('Renew certificates and restart k3s');
       await lab.cli.up();
       expect(await readFile(lab.cli.kubeconfig, 'utf8')).not.toBe(before);
       await expectRenewed();

@@ -59,6 +59,8 @@ export interface ObservedHost {
   readonly caHash: string | undefined;
   /** Set if k3s runs with expired certificates that a restart renews. */
   readonly expired?: ExpiredCertificates | undefined;
+  /** k3s runs with certificates that every version renews at a restart. */
+  readonly renewsCertificates?: true;
   /** The path of an expired CA of a running server. */
   readonly expiredAuthority?: string | undefined;
   /** Its member reports the alarm NOSPACE. Queried only with `pending: 'restart'`. */

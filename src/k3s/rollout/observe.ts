@@ -16,14 +16,14 @@ import { type K3sNode, type K3sNodes, k3sNodes, unreportedNode } from '../facts/
 import { hasMemberData, serverData, startingDatastore } from '../facts/server-data.ts';
 import { preparedHostName } from '../host/preparation.ts';
 import type { Cluster } from '../inventory/cluster.ts';
-import { expiredAuthority, expiredCertificates } from '../node/certificate-renewal.ts';
+import { dueCertificates, expiredAuthority, expiredCertificates } from '../node/certificate-renewal.ts';
 import { withConfirmedVote } from '../node/cluster-nodes.ts';
 import { type K3sNodeView, k3sNode, nodeNameOf, observedNodeName, sharedByNodes } from '../node/node.ts';
 import { hasAddressOf } from '../node/node-owner.ts';
 import { ownNodeOf } from '../node/queries.ts';
 import { usesCustomCni } from '../node/readiness.ts';
 import type { ObservedCluster, ObservedHost, ObservedNode } from '../planner/cluster-plan.ts';
-import { isEtcdCertificate } from '../rules/certificate-files.ts';
+import { isEtcdCertificate, minRenewalDays } from '../rules/certificate-files.ts';
 import { caHashOf } from '../rules/membership.ts';
 import { binaryPath, type Role } from '../rules/paths.ts';
 import { pendingEffect, pendingWork } from './pending-work.ts';
@@ -225,7 +225,7 @@ async function expiryOf(
   service: InUse,
   outlook: RolloutInput,
   preview: PreviewedHost | undefined,
-): Promise<Pick<ObservedHost, 'expired' | 'expiredAuthority'>> {
+): Promise<Pick<ObservedHost, 'expired' | 'expiredAuthority' | 'renewsCertificates'>> {
   if (service.state !== 'active' || outlook.play.vars.rollout_ignores_expiry === true) return {};
   const certificates = await outlook.ask(node.host, nodeCertificates(node.settings.k3sServerLocation));
   if (certificates === undefined) return {};
@@ -243,6 +243,9 @@ async function expiryOf(
             hasNewSettings,
             effect: preview && pendingEffect(preview, service, outlook.play, node.role),
           },
+    ...(dueCertificates(node, certificates).some(({ days }) => days < minRenewalDays) && {
+      renewsCertificates: true,
+    }),
     expiredAuthority: expiredAuthority(node, certificates),
   };
 }

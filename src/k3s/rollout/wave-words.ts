@@ -134,8 +134,13 @@ function workOf(
       };
     case 'restart': {
       const effect = effectOf(wave, observed);
-      const renews = effect === 'restart' && hosts.some((host) => observed.get(host)?.expired !== undefined);
-      return { what: `${renews ? 'renew expired certificates and ' : ''}${workByEffect[effect]}` };
+      const renewing = effect === 'restart' ? hosts.flatMap((host) => observed.get(host) ?? []) : [];
+      const renewal = renewing.some(({ expired }) => expired !== undefined)
+        ? 'renew expired certificates and '
+        : renewing.some(({ renewsCertificates }) => renewsCertificates)
+          ? 'renew certificates and '
+          : '';
+      return { what: `${renewal}${workByEffect[effect]}` };
     }
     case 'upgrade': {
       if (versions.length === 0) return { what: `upgrade to ${release}` };

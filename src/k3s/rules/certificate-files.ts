@@ -23,13 +23,14 @@ export function isRenewedAtStart(path: string, { role, holdsEtcd }: CertificateO
 
 /** A start renews the certificates that expire within this time; 90 days in releases before May 2025. */
 export const renewalDays = 120;
+export const minRenewalDays = 90;
 
 /**
  * How many days before its expiry `fleet up` renews a certificate: 90, within which every version does. With a short lifetime it is the last
  * third, because a restart must leave the certificate outside of this time.
  */
 export function restartDays(lifetimeDays: number): number {
-  return Math.min(90, Math.floor(lifetimeDays / 3));
+  return Math.min(minRenewalDays, Math.floor(lifetimeDays / 3));
 }
 
 export function isEtcdCertificate(path: string): boolean {
