@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ofKind } from './fleet-cli.ts';
-import { on } from './lab.ts';
+import { on, untilListening } from './lab.ts';
 import { startUpgradeLab, type UpgradeLab } from './upgrade-lab.ts';
 
 /** The plan names what a change removes or breaks in the cluster. */
@@ -91,6 +91,23 @@ test('the plan of an upgrade names what is known to break, and a plan without ch
   });
 });
 
+test('an agent of another running cluster is refused, also if --limit leaves out the servers', async () => {
+  const files = '/var/lib/rancher/k3s/agent/server-ca.crt /etc/systemd/system/k3s-agent.service.env';
+  await lab.write();
+  // Its API still answers, under another address and with a CA file that no server has.
+  await on(
+    lab,
+    'agent-1',
+    `set -- ${files}; tar -cPf /run/agent.tar "$@"; echo >> "$1"; sed -i 's,^K3S_URL=.*,K3S_URL=https://127.0.0.9:6443,' "$2"`,
+  );
+  for (const command of [['up', '--yes', '--limit', 'agent-1'], ['check']]) {
+    const { stdout, stderr } = await lab.cli.run(command, { expect: 1 });
+    expect((stdout + stderr).replace(/\s+/g, ' ')).toContain('another running cluster');
+  }
+  await lab.cli.run(['plan', '-e', 'allow_takeover=agent'], { expect: 2 });
+  await on(lab, 'agent-1', 'tar -xPf /run/agent.tar');
+});
+
 test('a saved plan names the add-ons that k3s deletes, and runs', async () => {
   await lab.write({ server_config_yaml: 'disable: [traefik, local-storage]' });
   const planned = await lab.cli.run(['plan', '--out', 'disable.plan'], { expect: 2 });
@@ -99,6 +116,21 @@ test('a saved plan names the add-ons that k3s deletes, and runs', async () => {
   await expect
     .poll(() => on(lab, 'server-1', `${kube} get deployments -n kube-system -o name`), { timeout: 30_000 })
     .toBe('deployment.apps/coredns');
+});
+
+test('Traefik is not turned on beside a web server', async () => {
+  await on(
+    lab,
+    'agent-1',
+    `systemd-run -q -u web systemd-socket-activate -l 80 /bin/sleep infinity; ${untilListening(80)}`,
+  );
+  await lab.write({ server_config_yaml: 'disable: [local-storage]' });
+  const { events } = await lab.cli.up({ expect: 1 });
+  expect(ofKind(events, 'task-started')).toEqual([]);
+  expect(ofKind(events, 'host-failed')[0]?.error.message).toContain('listens on 80/tcp');
+  await lab.cli.run(['plan', '-e', 'allow_takeover=ports'], { expect: 2 });
+  await on(lab, 'agent-1', 'systemctl stop web');
+  await lab.write({ server_config_yaml: 'disable: [traefik, local-storage]' });
 });
 
 test('a restart names an add-on that was disabled on the host, but none that is gone', async () => {

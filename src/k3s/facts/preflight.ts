@@ -13,17 +13,16 @@ export interface Listener {
 }
 
 /**
- * All TCP and UDP ports in use. Empty if systemd runs k3s, because this fact only checks that the ports are free for k3s. A
+ * All TCP and UDP ports that other programs than k3s use. A
  * stopped k3s leaves the devices of flannel, whose ports the kernel keeps open, and its pods, some of which use the network of
  * the host. These are left out.
  * Source: /proc/net/tcp, tcp6, udp and udp6, the cgroups and sockets of processes; the programs' names from `ss` where it is
  * there.
  */
-export const listeners: Fact<readonly Listener[]> = {
-  key: 'port:listeners',
+export const listenersBesideK3s: Fact<readonly Listener[]> = {
+  key: 'port:listeners-beside-k3s',
   volatile: true,
-  sh: sh`for unit in k3s k3s-agent k3s-node; do if [ -L "/run/systemd/units/invocation:$unit.service" ]; then exit 0; fi; done
-set --
+  sh: sh`set --
 for group in $(grep -l 'kubepods\\|/k3s\\.service\\|/k3s-agent\\.service\\|/k3s-node\\.service' /proc/[0-9]*/cgroup 2>/dev/null); do set -- "$@" "\${group%cgroup}fd"; done
 sockets=; [ $# = 0 ] || sockets=$(ls -l "$@" 2>/dev/null | sed -n 's/.*socket:\\[\\([0-9]*\\)\\]$/\\1/p')
 strangers() {
@@ -39,6 +38,14 @@ done
 grep -h ' 07 ' /proc/net/udp /proc/net/udp6 2>/dev/null | grep -Ev "^ *[0-9]+: [0-9A-F]+:($own) " | strangers; echo =
 if command -v ss >/dev/null 2>&1; then ss -Hltunp 2>/dev/null; fi; true`,
   parse: ({ stdout }) => parseListeners(stdout),
+};
+
+/** Empty if systemd runs k3s, whose ports are then known to be free. */
+export const listeners: Fact<readonly Listener[]> = {
+  ...listenersBesideK3s,
+  key: 'port:listeners',
+  sh: sh`for unit in k3s k3s-agent k3s-node; do if [ -L "/run/systemd/units/invocation:$unit.service" ]; then exit 0; fi; done
+${listenersBesideK3s.sh}`,
 };
 
 export function parseListeners(stdout: string): readonly Listener[] {

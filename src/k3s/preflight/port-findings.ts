@@ -1,8 +1,9 @@
 import { oncePer } from '../../core/once-per.ts';
 import { withSecretsRevealed } from '../../core/secret.ts';
 import { commaParts, listed } from '../../core/words.ts';
+import type { Fact } from '../../engine/fact.ts';
 import type { Host } from '../../engine/fleet.ts';
-import { type Listener, listeners } from '../facts/preflight.ts';
+import { type Listener, listeners, listenersBesideK3s } from '../facts/preflight.ts';
 import { needsOf } from '../host/firewall-needs.ts';
 import { allowsTakeover } from '../inventory/allowed-takeover.ts';
 import { hasChart } from '../inventory/charts/known/has-chart.ts';
@@ -12,6 +13,7 @@ import { componentFlags } from '../rules/component-settings.ts';
 import { effectiveSetting, type SettingSources } from '../rules/effective-setting.ts';
 import { runsKubelet } from '../rules/kubelet-kernel.ts';
 import type { Role } from '../rules/paths.ts';
+import { skipped } from './check-query.ts';
 import { type CheckedHost, isFresh } from './checked-host.ts';
 import { defineCheck } from './define-check.ts';
 import { error, type Problem, warning } from './finding.ts';
@@ -82,12 +84,12 @@ export const portTakeoverCheck = defineCheck({
   why: 'Kubernetes redirects such ports with firewall rules on every node. The program continues to listen and reports no error, but its clients reach the cluster.',
   fix: 'Set `disable: [traefik]` or `disable: [servicelb]` in `server_config_yaml`, or move the program to other ports. To give the ports to the cluster, set `allow_takeover: [ports]`. For NodePorts, set `service-node-port-range`.',
   onRunningNode: 'error',
-  queries: { listeners },
+  queries: { listeners, listenersBesideK3s: skipped as Fact<readonly Listener[] | undefined> },
   judge(host, hosts) {
     if (!isFresh(host) && !isIngressTurnedOn(hosts)) return [];
     // The config files of a server may have settings that the inventory lacks.
     const cluster = hosts.find(({ role }) => role === 'server')?.setup.desired ?? host.setup.ofServer;
-    const exposed = (host.listeners ?? []).filter(
+    const exposed = (host.listenersBesideK3s ?? host.listeners ?? []).filter(
       ({ protocol, boundTo }) => protocol === 'tcp' && boundTo !== 'loopback',
     );
     return [
@@ -96,6 +98,14 @@ export const portTakeoverCheck = defineCheck({
     ];
   },
 });
+
+/** Hosts with k3s list their ports only if the run turns the ingress on. */
+export function portRetests(
+  hosts: readonly CheckedHost[],
+): ReadonlyMap<string, { readonly listenersBesideK3s: Fact<unknown> }> {
+  const installed = isIngressTurnedOn(hosts) ? hosts.filter((one) => !isFresh(one)) : [];
+  return new Map(installed.map(({ host }) => [host, { listenersBesideK3s }]));
+}
 
 export const portChecks = [portCheck, portTakeoverCheck];
 

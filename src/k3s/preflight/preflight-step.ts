@@ -69,7 +69,7 @@ export const k3sPreflightStep = nodeStep<Observed>({
     // `k3s_install` warns about overrides. They do not stop a plan that is only made to report drift.
     const isReportedLater = ({ check, severity }: Finding): boolean =>
       check === overrideCheck.name && (severity === 'warning' || inputOf(host, 'reports_drift'));
-    const isRetested = 'retest reached' in observed || 'retest agentApi' in observed;
+    const isRetested = Object.keys(observed).some((name) => name.startsWith('retest '));
     const hosts = (isRetested ? retestedHosts : firstCheckedHosts)(observed, host);
     const all = findingsOf(hosts).filter(
       (finding) =>
