@@ -295,7 +295,7 @@ function withoutExposure(
     isPrivate: true,
   };
   return change(`${because}, and other users have access to it`, [save], {
-    does: [`make ${path} private`],
+    does: [`set the mode of ${path} to 0600`],
     shortDiff: [],
     after: { local: withSaved(local, path, text) },
     result: () => result,
