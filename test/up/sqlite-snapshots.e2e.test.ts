@@ -6,7 +6,6 @@ import { keepOnlyListedPrograms } from '../fleet/bare-node.ts';
 import { doneOnce, variant } from '../fleet/variants.ts';
 import { etcdSnapshot } from '../k3s/snapshots/etcd-snapshot.ts';
 import { endedAs } from './fleet-cli.ts';
-import { damage } from './follow-advice.ts';
 import { clusterNodes, kubectl, type Lab, on, remains, restartServers, startLab } from './lab.ts';
 import { onTerminal } from './terminal.ts';
 
@@ -106,7 +105,7 @@ describe('one server on SQLite and an agent', () => {
     await on(
       lab,
       'server-1',
-      `systemctl stop k3s; cd ${data}; rm -f db/state.db-*; ${damage('db/state.db')}`,
+      `systemctl stop k3s; cd ${data}; rm -f db/state.db-*; dd if=/dev/zero of=db/state.db count=16 conv=notrunc`,
     );
     await on(lab, 'server-1', '! systemctl start fleet-k3s-snapshot');
     const unsaved = await lab.cli.run(['snapshot', 'save'], { expect: 1 });

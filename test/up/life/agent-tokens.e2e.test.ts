@@ -1,5 +1,6 @@
 /** What an agent holds, and what that is worth once the agent is lost. Also with real releases. */
 
+import { writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { variant } from '../../fleet/variants.ts';
 import { serverFolder } from '../follow-advice.ts';
@@ -148,17 +149,25 @@ describe('the tokens of agents', { timeout: 10 * minutes, concurrent: false }, (
     },
   );
 
-  test('an agent that was off during its removal stays out, also after a restore', async () => {
+  test('an agent that was off during its removal stays out, also after a restore, until it is added again', async () => {
     const name = (await fleet(['snapshot', 'save', 'with-both'])).match(/with-both-\S+\.tar/)?.[0] ?? '';
     const agents = (await tokenOf('agent-1')).includes('.') ? ['agent-1'] : [];
     await machines.powerOff(['agent-2']);
     expect(await fleet(['remove', 'agent-2', '--gone', '--yes'])).toMatch(/certificates.*docs\/trust\.md/);
     await expectTokensOf(...agents);
-    await fleet([...restore, name, '--timeout', '3']);
+    const { nodes } = machines.lab;
+    await writeFile(nodes.inventoryPath, nodes.inventoryText().replace(/^ *agent-2:\n.*\n/m, ''));
+    expect(await fleet([...restore, name])).toContain('deleted the restored Nodes and tokens');
     await expectTokensOf(...agents);
     await machines.powerOn();
     await untilRefused('agent-2');
     expect(Object.keys(await clusterNodes(machines.lab.cli))).not.toContain('agent-2');
+
+    await machines.editInventory();
+    await fleet(['up', '--yes']);
+    expect(await fleet([...restore, name])).not.toContain('deleted the restored Nodes');
+    expect(await ready()).toEqual(['agent-1', 'agent-2', 'server-1']);
+    await expectTokensOf(...agents, 'agent-2');
   });
 
   test('remove deletes the token of an agent whose Node was deleted by hand', variant, async () => {
