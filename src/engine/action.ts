@@ -240,6 +240,8 @@ export interface Save {
   readonly content: string | Secret | Uint8Array | ((now: Secret | undefined) => Secret);
   readonly mode: string;
   readonly backup?: boolean;
+  /** For a file with a key: other users lose their access to it and to its backup, and git ignores both. */
+  readonly isPrivate?: true;
 }
 
 /** Copies a file of any size from the host to the control node. */

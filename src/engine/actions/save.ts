@@ -26,12 +26,7 @@ import type { Save } from '../action.ts';
 import { fileUnwritable, linkIntoMissingDirectory, linkLoop } from './error-codes.ts';
 import { withFileLock } from './file-lock.ts';
 
-/** For a file with a key: other users lose their access to it and to its backup, and git ignores both. */
-export interface PrivateSave extends Save {
-  readonly isPrivate?: true;
-}
-
-export async function saveFile({ path, mode, content, backup, isPrivate }: PrivateSave): Promise<void> {
+export async function saveFile({ path, mode, content, backup, isPrivate }: Save): Promise<void> {
   if (typeof content !== 'function') {
     const bytes = content instanceof Uint8Array ? content : reveal(content);
     return writeWhole(path, mode, (file) => file.writeFile(bytes), { backup, isPrivate });
@@ -61,7 +56,7 @@ interface Kept {
   readonly backup?: boolean | undefined;
   /** Whether an existing file keeps its mode and its owner. */
   readonly keepsAccess?: boolean;
-  /** See `PrivateSave`. */
+  /** See `Save`. */
   readonly isPrivate?: boolean | undefined;
 }
 

@@ -3,7 +3,7 @@ import { FleetError, usageError } from '../../core/errors.ts';
 import { Secret } from '../../core/secret.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import type { Save } from '../../engine/action.ts';
-import type { PrivateSave } from '../../engine/actions/save.ts';
+import type { Save } from '../../engine/action.ts';
 import { askControl, askEach, type Queries } from '../../engine/fact.ts';
 import { impactCheck } from '../../engine/impact.ts';
 import { hostless } from '../../engine/phrase.ts';
@@ -210,7 +210,7 @@ export const k3sKubeconfigStep = k3sStep<typeof args, Observed>({
         });
       }
     };
-    const save = ({ path }: LocalKubeconfig): PrivateSave => ({
+    const save = ({ path }: LocalKubeconfig): Save => ({
       kind: 'save',
       path,
       content: (now) => merged(path, now),
@@ -287,7 +287,7 @@ function withoutExposure(
     return { ...unchanged(because, result), warning: exposure && kubeconfigStaysExposed(exposure) };
   }
   const { path, text } = file;
-  const save: PrivateSave = {
+  const save: Save = {
     kind: 'save',
     path,
     content: (now) => now ?? new Secret(''),

@@ -1,7 +1,7 @@
 import { touchesOfPath } from '../../ansible/facts/file.ts';
 import { groupBy } from '../../core/grouping.ts';
 import { Secret } from '../../core/secret.ts';
-import type { PrivateSave } from '../../engine/actions/save.ts';
+import type { Save } from '../../engine/action.ts';
 import { ask, askControl, askEach } from '../../engine/fact.ts';
 import { impactCheck } from '../../engine/impact.ts';
 import { hostless } from '../../engine/phrase.ts';
@@ -48,7 +48,7 @@ export const k3sRenewedKubeconfigStep = nodeStep({
       ({ text, name }) => withRenewedAdmin(text, name, ofServer) !== undefined,
     );
     const [first, ...more] = groupBy(outdated, ({ path }) => path).map(
-      (contexts): PrivateSave => ({
+      (contexts): Save => ({
         kind: 'save',
         path: contexts[0].path,
         content: (now = new Secret('')) =>
