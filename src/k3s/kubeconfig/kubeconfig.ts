@@ -3,7 +3,6 @@ import { FleetError, usageError } from '../../core/errors.ts';
 import { Secret } from '../../core/secret.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import type { Save } from '../../engine/action.ts';
-import type { Save } from '../../engine/action.ts';
 import { askControl, askEach, type Queries } from '../../engine/fact.ts';
 import { impactCheck } from '../../engine/impact.ts';
 import { hostless } from '../../engine/phrase.ts';
