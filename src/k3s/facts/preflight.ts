@@ -13,9 +13,8 @@ export interface Listener {
 }
 
 /**
- * All TCP and UDP ports that other programs than k3s use. A
- * stopped k3s leaves the devices of flannel, whose ports the kernel keeps open, and its pods, some of which use the network of
- * the host. These are left out.
+ * All TCP and UDP ports that other programs than k3s use. A stopped k3s leaves the devices of flannel, whose ports the kernel keeps
+ * open, and its pods, some of which use the network of the host. These are left out.
  * Source: /proc/net/tcp, tcp6, udp and udp6, the cgroups and sockets of processes; the programs' names from `ss` where it is
  * there.
  */
