@@ -29,8 +29,8 @@ describe_containers() {
   LC_ALL=C tr -s '\\000-\\037' '\\n' < "\${work%/*/*/*}/io.containerd.metadata.v1.bolt/meta.db" | ids=$ids LC_ALL=C awk ${selectMetadata}
 }
 exec_in() {
-  shim=$(cat "$bundles/$1/shim-binary-path"); runc=$(cat "$bundles/$1/runtime")
-  PATH=\${shim%/*}:$PATH "\${runc:-runc}" --root /run/containerd/runc/k8s.io exec "$@"
+  work=$(readlink "$bundles/$1/work"); runc=$(cat "$bundles/$1/runtime")
+  PATH=\${work%/agent/*}/data/current/bin:$PATH "\${runc:-runc}" --root /run/containerd/runc/k8s.io exec "$@"
 }
 stop_container() {
   is_running "$1" || return 0

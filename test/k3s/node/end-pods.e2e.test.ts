@@ -35,7 +35,7 @@ describe.for([
     });
     beforeEach(async () => {
       await given(
-        'rm -rf /run/k3s /srv/* /etc/rancher /usr/local/bin/*; mkdir -p /srv/bin /srv/disk; : > /srv/notes',
+        'rm -rf /run/k3s /srv/* /etc/rancher /usr/local/bin/*; mkdir -p /srv/k3s/data/current/bin /srv/disk; : > /srv/notes',
         '[ -e /sys/class/net/cni0 ] || ip link add cni0 type bridge',
       );
     });
@@ -80,7 +80,7 @@ describe.for([
         pod(name, `trap 'note $(cat /srv/${name}) ${name}; exit' TERM`, { preStop, grace });
       await given(
         program(
-          '/srv/bin/runc',
+          '/srv/k3s/data/current/bin/runc',
           'shift 3; [ $1 != container-hangs ] || exec sleep 999; sleep 1; printf "%s|" "$@" > /srv/args; echo ran > /srv/exec',
         ),
         program('/usr/local/bin/curl', 'shift 3; echo "$*" > /srv/http'),

@@ -9,7 +9,7 @@ container() {
   mkdir -p "$bundle" "$io" "$cgroups/$1" $root/io.containerd.metadata.v1.bolt
   echo '{"annotations":{"io.kubernetes.cri.container-type":"container"}}' > "$bundle/config.json"
   ln -s "$root/io.containerd.runtime.v2.task/k8s.io/$1" "$bundle/work"
-  printf /srv/bin/containerd-shim-runc-v2 > "$bundle/shim-binary-path"; : > "$bundle/runtime"
+  : > "$bundle/runtime"
   # The second copy is in a free page, and partly overwritten.
   printf '\000\001key\n\022\377%s\000\000%.90s\000' "$2" "$2" >> $root/io.containerd.metadata.v1.bolt/meta.db
   mkfifo "$io/$1-stdout"
