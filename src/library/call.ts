@@ -43,7 +43,6 @@ export async function call<Result>(
         onCallbackError(error);
       }
     },
-    isConfirmedByProgram: true,
     confirm: async (request) => {
       try {
         return (await confirm?.(planOf(request.plan, inventory))) === true;

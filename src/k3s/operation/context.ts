@@ -34,8 +34,6 @@ export interface OperationContext {
   readonly invocation?: string;
   readonly emit: (event: OperationEvent) => void;
   readonly confirm?: (request: ConfirmRequest) => Promise<boolean | string>;
-  /** A program answers `confirm`, so that nobody may have read the plan. */
-  readonly isConfirmedByProgram?: boolean;
   /** Called before each action that may change something. */
   readonly onChange?: () => void;
   /** On abort, running actions finish and no new one starts. */

@@ -85,7 +85,7 @@ export async function rotateEncryptionKeys(
     rotate_on: ((resumes ? unconfigured[0]?.host : undefined) ?? ready).name,
     rotate_begins: unconfigured.length > 0,
     rotate_goes_on: resumes,
-    ...approvalInputs(options, context),
+    ...approvalInputs(options),
   };
   const question =
     unconfigured.length === 0

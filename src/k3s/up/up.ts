@@ -21,7 +21,7 @@ export async function applyCluster(
   options: UpOptions,
   context: OperationContext,
 ): Promise<UpOutcome> {
-  const prepared = await prepareUp(loaded, 'up', options, context, approvalInputs(options, context));
+  const prepared = await prepareUp(loaded, 'up', options, context, approvalInputs(options));
   return applyUntilUsable(prepared, options, context, (run) =>
     confirmAndApply(run, 'Do it?', options, context),
   );
@@ -59,9 +59,6 @@ export function siteInputs({ prune, allowRemovedApis }: UpOptions): OperationInp
 }
 
 /** For runs that `confirmAndApply` applies. A saved plan is approved whatever the options say. */
-export function approvalInputs(
-  { approved, dryRun }: ApprovalOptions,
-  { isConfirmedByProgram }: OperationContext,
-): OperationInputs {
-  return { is_unattended: dryRun !== true && (approved === true || isConfirmedByProgram === true) };
+export function approvalInputs({ approved, dryRun }: ApprovalOptions): OperationInputs {
+  return { is_unattended: dryRun !== true && approved === true };
 }

@@ -60,7 +60,7 @@ export async function upgradeCluster(
   // The requirements of the last version, and the airgap files of all, are checked before the first one is installed.
   const inputs: OperationInputs = {
     ...siteInputs(options),
-    ...approvalInputs(options, context),
+    ...approvalInputs(options),
     upgrade_target: versions.at(-1),
     upgrade_versions: versions,
     upgrade_agents: agents,

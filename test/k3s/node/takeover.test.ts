@@ -312,13 +312,11 @@ describe('a run that nobody has approved', () => {
   });
 
   test.each([
-    ['--yes', { approved: true }, false, true],
-    ['the library', {}, true, true],
-    ['a prompt', {}, false, false],
-    ['a confirmed plan of --all', { approved: new Approval([]) }, false, false],
-    ['a dry run', { approved: true, dryRun: true }, false, false],
-  ])('%s', (_how, options, isConfirmedByProgram, expected) => {
-    const context = { emit: () => {}, signal: new AbortController().signal, isConfirmedByProgram };
-    expect(approvalInputs(options, context)).toEqual({ is_unattended: expected });
+    ['--yes', { approved: true }, true],
+    ['a prompt, or the callback of the library', {}, false],
+    ['a confirmed plan of --all', { approved: new Approval([]) }, false],
+    ['a dry run', { approved: true, dryRun: true }, false],
+  ])('%s', (_how, options, expected) => {
+    expect(approvalInputs(options)).toEqual({ is_unattended: expected });
   });
 });
