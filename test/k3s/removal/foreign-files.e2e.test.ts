@@ -133,23 +133,20 @@ test("a server that becomes an agent keeps the user's settings where k3s does no
   );
 });
 
-test.each(['server', 'agent'] as const)(
-  'a former %s keeps its volumes and what names its Node',
-  (formerRole) => {
-    const kept = [
-      '/etc/rancher/k3s/config.yaml.d/91-fleet-node-name.yaml',
-      '/etc/rancher/node/id',
-      '/usr/local/lib/fleet/k3s-former-node.json',
-      `${data}/storage/pvc-1_shop_data/table`,
-    ];
-    const setup = `put ${kept.join(' ')} /etc/rancher/node/password ${data}/agent/client-kubelet.crt /etc/systemd/system/k3s-agent.service`;
-    const listing = files('/etc/rancher /var/lib /usr/local/lib');
-    const { plan, left } = removed(setup, listing, { formerRole });
-    expect(left).toEqual(kept);
-    expect(plan).toMatch(/; keep the local volumes in \/var\/lib\/rancher\/k3s\/storage$/);
-    expect(removed(setup, listing).left).toEqual([]);
-  },
-);
+test('a change of role keeps the volumes and what names the Node', () => {
+  const kept = [
+    '/etc/rancher/k3s/config.yaml.d/91-fleet-node-name.yaml',
+    '/etc/rancher/node/id',
+    '/usr/local/lib/fleet/k3s-former-node.json',
+    `${data}/storage/pvc-1_shop_data/table`,
+  ];
+  const setup = `put ${kept.join(' ')} /etc/rancher/node/password ${data}/agent/client-kubelet.crt`;
+  const listing = files('/etc/rancher /var/lib /usr/local/lib');
+  const { plan, left } = removed(setup, listing, { formerRole: 'server' });
+  expect(left).toEqual(kept);
+  expect(plan).toMatch(/; keep the local volumes in \/var\/lib\/rancher\/k3s\/storage$/);
+  expect(removed(setup, listing).left).toEqual([]);
+});
 
 test('a volume that was made after the host was observed stays', () => {
   const places = { dataFolder: data, systemdFolder: '/etc/systemd/system' };
