@@ -51,6 +51,7 @@ spec:
         image: ${image}
         volumeMounts: [{name: data, mountPath: /data}]
         readinessProbe: {tcpSocket: {port: 5432}, periodSeconds: 1}
+        lifecycle: {preStop: {exec: {command: [sh, -c, 'echo preStop >> /data/log']}}}
         command:
         - sh
         - -c

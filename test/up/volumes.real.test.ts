@@ -54,7 +54,9 @@ describe.skipIf(realReleases() === undefined)(
       expect(acknowledged.filter((id) => !rows.has(id))).toEqual([]);
       const log = await on(lab, 'agent-1', `cat ${storage}/pvc-*/log`);
       expect(log).not.toMatch(/interrupted|not properly shut down/);
-      expect(log.match(/database system is shut down/g)).toHaveLength(stops);
+      expect(log.match(/preStop|database system is shut down/g)).toEqual(
+        Array(stops).fill(['preStop', 'database system is shut down']).flat(),
+      );
     }
 
     test.each([
