@@ -17,6 +17,7 @@ const ofOthers = new Set([
   '--json',
   '--node-ip',
   '--disable',
+  '--docker',
   '--runtime-endpoint',
   '--export',
   '--armor',

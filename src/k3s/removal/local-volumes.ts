@@ -1,5 +1,6 @@
 import { posix } from 'node:path';
 import { sh } from '../../core/shell.ts';
+import { scaled } from '../../core/timeout-factor.ts';
 import { formatBytes } from '../../core/wording.ts';
 import { dangerSubject } from '../../engine/danger.ts';
 import { ask, askEach, type Fact } from '../../engine/fact.ts';
@@ -53,7 +54,7 @@ export function volumesIn(
 function diskUsage(directories: readonly string[]): Fact<ReadonlyMap<string, number>> {
   return {
     key: `k3s:disk-usage:${JSON.stringify(directories)}`,
-    sh: sh`timeout 10 du -skx ${directories} 2> /dev/null; true`,
+    sh: sh`timeout ${scaled(10)} du -skx ${directories} 2> /dev/null; true`,
     parse: ({ stdout }) =>
       new Map([...stdout.matchAll(/^(\d+)\t(.+)$/gm)].map(([, kb, path = '']) => [path, Number(kb) * 1024])),
     volatile: true,
