@@ -109,9 +109,7 @@ async function provision(claim: string, node: string): Promise<void> {
 
 /** What a pod needs to return to its volume on agent-1. */
 async function expectVolumeUsable(): Promise<void> {
-  expect(await on(lab, 'agent-1', `cat ${tableOf('db')}; ls /usr/local/lib/fleet`)).toMatch(
-    /^rows\n(?!.*former)/s,
-  );
+  expect(await on(lab, 'agent-1', `cat ${tableOf('db')}`)).toBe('rows');
   expect(await kubectl(`get node agent-1 -o jsonpath='{.metadata.labels.disk} {.spec.taints[*].key}'`)).toBe(
     'ssd db',
   );

@@ -44,7 +44,7 @@ export interface K3sPlaces {
   readonly named?: readonly KeptPath[];
   /**
    * The previous role during a role change. Nothing is scanned unless its unit exists. The staged binary, the local volumes and the
-   * identity of the Node are preserved.
+   * name of the Node are preserved.
    */
   readonly formerRole?: Role;
 }

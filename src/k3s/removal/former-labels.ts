@@ -1,7 +1,7 @@
 import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { dangerSubject } from '../../engine/danger.ts';
-import { ask, type Fact } from '../../engine/fact.ts';
+import { askEach, type Fact } from '../../engine/fact.ts';
 import { change, unchanged } from '../../engine/step.ts';
 import { parseJson } from '../facts/kubectl-get.ts';
 import type { K3sNode, LabelsAndTaints } from '../facts/nodes.ts';
@@ -15,20 +15,30 @@ import { fleetFolder } from '../rules/paths.ts';
 
 /** A change of role replaces the Node. Its pods can return to their volumes only if the new Node has the labels that they select. */
 
-/** Format 1. It exists from the deletion of the old Node until the new one has its labels. */
-export interface FormerNode extends LabelsAndTaints {
+/**
+ * Format 1. A server has it from the deletion of the old Node until the new one has its labels. On the host itself it would let an agent
+ * choose labels that its kubelet may not set.
+ */
+interface FormerNode extends LabelsAndTaints {
   readonly format: 1;
+  readonly name: string;
 }
 
-const path = `${fleetFolder}/k3s-former-node.json`;
+/** By server. */
+export type FormerNodes = ReadonlyMap<string, readonly FormerNode[] | undefined>;
 
-export const formerNode: Fact<FormerNode | undefined> = {
-  key: 'k3s:former-node',
-  sh: sh`[ ! -r ${path} ] || cat ${path}`,
-  parse: ({ stdout }) => {
-    const saved = parseJson<FormerNode | undefined>(stdout, undefined);
-    return saved?.format === 1 ? saved : undefined;
-  },
+const pathPrefix = `${fleetFolder}/k3s-former-node-`;
+
+const pathOf = (name: string): string => `${pathPrefix}${name}.json`;
+
+export const formerNodes: Fact<readonly FormerNode[]> = {
+  key: 'k3s:former-nodes',
+  sh: sh`for saved in ${pathPrefix}*.json; do [ ! -r "$saved" ] || cat "$saved"; done`,
+  parse: ({ stdout }) =>
+    stdout
+      .split('\n')
+      .flatMap((line) => parseJson<FormerNode | []>(line, []))
+      .filter(({ format }) => format === 1),
 };
 
 /** What k3s and its kubelet set for each Node. */
@@ -39,7 +49,7 @@ const automaticLabel =
 const automaticTaint = /^node(?:\.cloudprovider|-role)?\.kubernetes\.io\//;
 
 /** `undefined` if the new Node needs nothing of this one. The taints in the settings of the former role end with that role. */
-export function carriedOver({ marks, args = [] }: K3sNode): FormerNode | undefined {
+export function carriedOver({ name, marks, args = [] }: K3sNode): FormerNode | undefined {
   if (marks === undefined) return undefined;
   const labels = Object.entries(marks.labels).filter(([key]) => !automaticLabel.test(key));
   const settings = args.flatMap((argument) => argument.split(','));
@@ -50,21 +60,18 @@ export function carriedOver({ marks, args = [] }: K3sNode): FormerNode | undefin
   );
   return labels.length + taints.length === 0
     ? undefined
-    : { format: 1, labels: Object.fromEntries(labels), taints, byFleet: marks.byFleet };
+    : { format: 1, name, labels: Object.fromEntries(labels), taints, byFleet: marks.byFleet };
 }
 
-export function saveFormerNode(former: FormerNode): readonly Action[] {
-  return [
-    { kind: 'run', what: `create ${fleetFolder}`, danger: 'none', script: sh`mkdir -p ${fleetFolder}` },
-    {
-      kind: 'write',
-      path,
-      content: `${JSON.stringify(former)}\n`,
-      mode: '0600',
-      owner: 'root',
-      group: 'root',
-    },
-  ];
+export function saveFormerNode(former: FormerNode, server: string): Action {
+  const path = pathOf(former.name);
+  return {
+    kind: 'run',
+    what: `save the labels and taints of ${former.name}`,
+    danger: 'none',
+    host: server,
+    script: sh`mkdir -p ${fleetFolder} && printf '%s\\n' ${JSON.stringify(former)} > ${`${path}~`} && mv -f ${`${path}~`} ${path}`,
+  };
 }
 
 export const k3sFormerLabelsStep = nodeStep({
@@ -74,12 +81,14 @@ export const k3sFormerLabelsStep = nodeStep({
   k3s: { report: { partOf: 'wave' } },
   summary: 'After a change of role, the new Node has the labels and taints of the former one.',
   does: 'restore the labels and taints of the former Node',
-  alters: ['former', 'nodes'],
-  look: (node) => ({ ...askNodes(node), former: ask(formerNode) }),
+  alters: ['saved', 'nodes'],
+  look: (node) => ({ ...askNodes(node), saved: askEach(node.servers, formerNodes) }),
   plan(observed, node, host) {
-    const { former } = observed;
-    if (former === undefined) return unchanged('no labels are saved');
     const { name, server, own } = ownNode(node, host, observed);
+    const isOwn = (one: FormerNode): boolean => one.name === name;
+    const holders = [...observed.saved].filter(([, saved]) => saved?.some(isOwn));
+    const former = holders[0]?.[1]?.find(isOwn);
+    if (former === undefined) return unchanged('no labels are saved');
     if (own === undefined) return unchanged(`no server reports the node ${name}`);
     const foreign = whyNotOwnNode(host, own);
     if (foreign !== undefined) return foreign;
@@ -103,9 +112,23 @@ export const k3sFormerLabelsStep = nodeStep({
           deadlineMs: 60_000,
           script: scriptFor(name, { ...missing, outcome: former, meanwhile: former.byFleet }),
         },
-        { kind: 'remove', path, danger: 'none' },
+        ...holders.map(
+          ([holder]): Action => ({
+            kind: 'run',
+            what: `forget the former Node ${name}`,
+            danger: 'none',
+            host: holder,
+            script: sh`rm -f ${pathOf(name)}`,
+          }),
+        ),
       ],
-      { after: { former: undefined } },
+      {
+        after: {
+          saved: new Map(
+            [...observed.saved].map(([holder, saved]) => [holder, saved?.filter((one) => !isOwn(one))]),
+          ),
+        },
+      },
     );
   },
 });

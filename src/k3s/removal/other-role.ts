@@ -28,7 +28,7 @@ import { drainBeforeDeletion } from '../workloads/drain.ts';
 import { newestRecord, type RecordReading, rolloutRecord } from '../workloads/facts/rollout-record.ts';
 import { absentActions, uninstallDanger } from './absent.ts';
 import { noRemainingServerAnswers } from './error-codes.ts';
-import { carriedOver, type FormerNode, formerNode, saveFormerNode } from './former-labels.ts';
+import { carriedOver, type FormerNodes, formerNodes, saveFormerNode } from './former-labels.ts';
 
 interface Observed extends ObservedNodes, ConfigFiles {
   readonly former: Installation;
@@ -36,7 +36,7 @@ interface Observed extends ObservedNodes, ConfigFiles {
   readonly service: InUse;
   readonly data: ServerData;
   readonly traces: K3sTraces;
-  readonly formerNode: FormerNode | undefined;
+  readonly saved: FormerNodes;
   /** By server. */
   readonly records: ReadonlyMap<string, RecordReading | undefined>;
 }
@@ -58,7 +58,7 @@ export const k3sOtherRoleStep = nodeStep<Observed>({
     ...askConfigFiles(askStable),
     data: askServerData(node),
     traces: ask(k3sTraces(formerPlaces(node))),
-    formerNode: ask(formerNode),
+    saved: askEach(node.servers, formerNodes),
     records: askEach(node.servers, rolloutRecord),
     hostName: askIdentity(node),
     nodes: askEach(
@@ -117,7 +117,7 @@ export const k3sOtherRoleStep = nodeStep<Observed>({
     const runtime = traces.hasOtherKubelet ? undefined : externalRuntimeOf(node, observed.former, observed);
     const [first, ...rest] = [
       ...(pinned === undefined ? [] : [pinNodeName(pinned)]),
-      ...(carried === undefined ? [] : saveFormerNode(carried)),
+      ...(carried === undefined ? [] : [saveFormerNode(carried, answering.server)]),
       ...leaving,
       ...absentActions(traces, formerPlaces(node), { ...uninstallExclusionsOf(node), policy: true }, runtime),
       ...(was === 'server' ? disableServerConfig(traces) : []),
@@ -134,7 +134,7 @@ export const k3sOtherRoleStep = nodeStep<Observed>({
         service: { ...observed.service, state: 'absent', invocation: '', newerThanStart: [] },
         data: { ...emptied(observed.data), running: false },
         traces: noTraces,
-        formerNode: carried ?? observed.formerNode,
+        ...(carried && { saved: new Map(observed.saved).set(answering.server, [carried]) }),
         ...(pinned === undefined ? {} : { hostName: { ...observed.hostName, pinned } }),
         nodes: withoutNode(observed.nodes, name),
       },

@@ -10,7 +10,7 @@
  * - `kubeconfig`: the same, but k3s makes the link itself (`write-kubeconfig`).
  * - `recorded`: a file that users add too. It is fleet's if fleet's records name it.
  * - `config`: the same, and also the cluster's if it has the cluster's token or address.
- * - `identity`: a file from which the host's next Node gets the name, labels or taints of the present one.
+ * - `identity`: a file from which the host's next Node gets the name of the present one.
  * - `tree`: a directory with all that is in it, except for mounts.
  * - `runtime`: a tree in which the kubelet or containerd mount volumes and root file systems.
  * - `pod`: a runtime tree, if it has the name or the content of a pod's directory.
@@ -249,7 +249,6 @@ export const fileLayout: Readonly<Record<DirectoryKind, Entries>> = {
   ],
   fleet: [
     ['k3s-kept k3s-before-rollback', 'tree'],
-    ['k3s-former-node.json', 'identity'],
     ['k3s-*', 'file'],
   ],
 };

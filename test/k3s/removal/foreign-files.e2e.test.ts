@@ -122,7 +122,7 @@ test("a server that becomes an agent keeps the user's settings where k3s does no
     service: running,
     data: {},
     traces: query.parse(onScratchHost(`${setup}\n${query.text}`)),
-    formerNode: undefined,
+    saved: new Map(),
     hostName: { inUse: 'a1' },
     nodes: new Map([['s1', { nodes: [serverNode('s1')] }]]),
   };
@@ -137,11 +137,10 @@ test('a change of role keeps the volumes and what names the Node', () => {
   const kept = [
     '/etc/rancher/k3s/config.yaml.d/91-fleet-node-name.yaml',
     '/etc/rancher/node/id',
-    '/usr/local/lib/fleet/k3s-former-node.json',
     `${data}/storage/pvc-1_shop_data/table`,
   ];
   const setup = `put ${kept.join(' ')} /etc/rancher/node/password ${data}/agent/client-kubelet.crt`;
-  const listing = files('/etc/rancher /var/lib /usr/local/lib');
+  const listing = files('/etc/rancher /var/lib');
   const { plan, left } = removed(setup, listing, { formerRole: 'server' });
   expect(left).toEqual(kept);
   expect(plan).toMatch(/; keep the local volumes in \/var\/lib\/rancher\/k3s\/storage$/);

@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { carriedOver, formerNode, k3sFormerLabelsStep } from '../../../src/k3s/removal/former-labels.ts';
+import { carriedOver, formerNodes, k3sFormerLabelsStep } from '../../../src/k3s/removal/former-labels.ts';
 import { parseTaint } from '../../../src/k3s/rules/node-marks.ts';
 import { decided, nodesOf, scriptsIn } from '../rules/inventory-of.ts';
 import { agentNode, serverNode } from '../rules/seen-of.ts';
 
-const stdout = readFileSync(new URL('former-node-1.json', import.meta.url), 'utf8');
+const stdout = readFileSync(new URL('former-node-1.jsonl', import.meta.url), 'utf8');
 const marks = (labels: Record<string, string>, taints: string[] = [], managed: string[] = []) => ({
   labels: { 'kubernetes.io/hostname': 'a1', 'node.kubernetes.io/instance-type': 'k3s', ...labels },
   taints: taints.flatMap((taint) => parseTaint(taint) ?? []),
@@ -27,7 +27,7 @@ test('the labels and taints of a role, and of a drain, are not carried over', ()
 
 test('a file of format 1 gives the new Node what it lacks', async () => {
   const observed = {
-    former: formerNode.parse({ stdout, stderr: '', code: 0 }),
+    saved: new Map([['s1', formerNodes.parse({ stdout, stderr: '', code: 0 })]]),
     hostName: { inUse: 'a1' },
     nodes: new Map([['s1', { nodes: [agentNode('a1', { marks: marks({ disk: 'nvme' }) })] }]]),
   };

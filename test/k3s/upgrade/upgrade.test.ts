@@ -508,7 +508,7 @@ describe('a host with the other role', () => {
       service: running,
       data: { datastore: 'none', token: undefined, running: true, hostName: on },
       traces: { ...noTraces, serverUninstaller: true, paths: ['/etc/rancher/k3s'] },
-      formerNode: undefined,
+      saved: new Map(),
       hostName: named(on),
       nodes: new Map(servers.map((name) => [name, told(...others)])),
     };
