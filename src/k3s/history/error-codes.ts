@@ -7,7 +7,7 @@ import { gitMissing } from '../checkout/error-codes.ts';
 import { clusterRecordFormat, type RestoreRecord, type RotationRecord } from '../facts/cluster-record.ts';
 import { clusterDataLost } from '../planner/error-codes.ts';
 import { twoClusters } from '../rules/error-codes.ts';
-import { clusterRecordPath, defaultDataFolder, killallPath } from '../rules/paths.ts';
+import { clusterRecordPath, defaultDataFolder } from '../rules/paths.ts';
 import { recoverCall, recoverCommand } from '../rules/recovery-advice.ts';
 import { appliedText, type ComparedCommits, type Divergence, timesText } from './applied-commit.ts';
 import { commitText } from './history.ts';
@@ -205,15 +205,16 @@ export const dataNotMounted = declareError('DATA_NOT_MOUNTED', {
     return `${missingText(details)}: nothing is mounted at ${mounts}${copies && `, and k3s on ${copies} uses another copy beneath the mount point`}`;
   },
   fix: ({ places }) => {
+    const running = places.flatMap(({ host, hasOldCopy }) => (hasOldCopy ? [host] : [])).join(',');
     // k3s and its pods would keep the files of the copy open.
+    const stop = running && `run \`fleet stop --pods --limit ${quote(running)}\`, and `;
     const commands = places.map(
-      ({ host, mount, hasOldCopy }) =>
-        `on ${host} run \`${hasOldCopy ? `sudo ${killallPath} && ` : ''}sudo mount ${oneLine(quote(mount))}\``,
+      ({ host, mount }) => `on ${host} run \`sudo mount ${oneLine(quote(mount))}\``,
     );
-    const otherwise = places.some(({ hasOldCopy }) => hasOldCopy)
+    const otherwise = running
       ? 'Changes since the boot stay in the copy. Only if you mean to continue without the disk,'
       : 'Only if the disk is lost for good, mount a new one there, or';
-    return `Mount the disk: ${commands.join(', ')}. Then run \`fleet start\`. ${otherwise} delete ${clusterRecordPath} on that server.`;
+    return `Mount the disk: ${stop}${commands.join(', ')}. Then run \`fleet start\`. ${otherwise} delete ${clusterRecordPath} on that server.`;
   },
   example: examplePlaces,
 });

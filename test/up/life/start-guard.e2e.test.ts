@@ -83,6 +83,8 @@ for (const [families, options] of withVariants(['debian'], realReleases() === un
         expect(await machines.objectsOn('server-1')).toEqual([1]);
         for (const args of [['status'], ['up', '--yes'], ['snapshot', 'save'], ['kubeconfig']])
           expect(await screenOf(...args), args[0]).toContain(`nothing is mounted at ${mountPoint}`);
+        expect(screen).toContain('fleet stop --pods --limit server-1');
+        await lab.cli.run(['stop', '--pods', '--limit', 'server-1', '--yes'], { expect: 0 });
         await on(lab, 'server-1', /on server-1 run `(.+?)`/.exec(screen)?.[1] ?? 'false');
         await lab.cli.run(['start', '--yes'], { expect: 0 });
         expect(await machines.objectsOn('server-1')).toEqual([1, 2]);
