@@ -66,7 +66,7 @@ export function startOf(shell: string): readonly [string, ...string[]] {
   return [program, ...options];
 }
 
-/** Runs a script in a shell. BusyBox's shell also uses BusyBox's tools. */
+/** Runs a script in a shell. Only the shell of busybox-static prefers BusyBox's tools to those in PATH. */
 export function runIn(shell: string, script: ShellScript): Answer {
   const [program, ...options] = startOf(shell);
   const done = spawnSync(program, [...options, '-c', script.text], {

@@ -18,8 +18,14 @@ const cases = ['dash', 'busybox']
 describe.runIf(process.getuid?.() === 0).each(cases)('in %s, %s', (shell, name) => {
   let directory = '';
 
+  function run(by: string, script: ShellScript) {
+    const tools = join(directory, 'bin');
+    const useBusybox = sh`mkdir -p ${tools}; busybox --install -s ${tools}; PATH=${tools}:$PATH;`;
+    return runIn(by, sh`${by === 'busybox' ? useBusybox : []} ${script}`);
+  }
+
   function output(script: ShellScript, by = 'dash'): string {
-    const { stdout, stderr, code } = runIn(by, sh`set -e; cd ${directory}; ${script}`);
+    const { stdout, stderr, code } = run(by, sh`set -e; cd ${directory}; ${script}`);
     if (code !== 0) throw new Error(stderr);
     return stdout.trim();
   }
@@ -32,7 +38,7 @@ describe.runIf(process.getuid?.() === 0).each(cases)('in %s, %s', (shell, name) 
 
   function isIntact(): boolean {
     const fact = unpackedArchive(join(directory, 'out'), join(directory, 'unarchived/r'), false);
-    return fact.parse(runIn(shell, fact.sh)).isIntact;
+    return fact.parse(run(shell, fact.sh)).isIntact;
   }
 
   beforeEach(() => {
