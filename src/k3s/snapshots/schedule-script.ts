@@ -32,11 +32,11 @@ fi`;
  */
 export function scheduleScript(node: K3sNodeView, name: string, keep: number): string {
   // The names end with the time, so that the shell lists the oldest first.
-  const suffix = raw(`-${'[0-9]'.repeat(10)}.sqlite.tar*`);
+  const time = raw('[0-9]'.repeat(10));
   const prune = sh`# After the clock was set back, the new snapshot is not the last.
 prune() { surplus=$(($# - 1 - $1)); shift; for old; do [ "$surplus" -le 0 ] || [ "$old" = "$saved" ] || { rm -f "$old"; surplus=$((surplus - 1)); }; done; }
-if [ -n "$cluster" ]; then prune ${keep} "$folder/$name"${suffix}; rm -f "$folder/$name-api-down"${suffix}
-else set -- "$folder/$name"${suffix}; shift; prune 1 "$@"; fi`;
+if [ -n "$cluster" ]; then prune ${keep} "$folder/$name"-${time}.sqlite.tar*; rm -f "$folder/$name-api-down"-${time}.sqlite.tar*
+else set -- "$folder/$name"-${time}.sqlite.tar*; shift; prune 1 "$@"; fi`;
   return `${
     lines(
       raw('#!/bin/sh\n# Written by fleet.'),
