@@ -64,9 +64,8 @@ test('it keeps its routes and its path for sudo during up, and is as before afte
 iptables -N CILIUM_INPUT; iptables -A INPUT -j CILIUM_INPUT`);
 
   const reset = await lab.cli.run(['reset', ...confirmed], { expect: 0 });
-  expect(reset.stdout).toMatch(
-    /local volume \/mnt\/data\/storage\/pvc-1_shop_data; keep [^;]*\/mnt\/data\/photos/,
-  );
+  expect(reset.stdout).toContain('delete the data of the claim shop/data');
+  expect(reset.stdout).toMatch(/; keep [^;]*\/mnt\/data\/photos/);
   expect(ofKind(reset.events, 'warning')).toMatchObject([
     { code: 'LEFT_BEHIND', message: expect.stringContaining('/mnt/data/photos') },
   ]);

@@ -140,7 +140,7 @@ test('a change of role keeps the volumes and what names the Node', () => {
     `${data}/storage/pvc-1_shop_data/table`,
   ];
   const setup = `put ${kept.join(' ')} /etc/rancher/node/password ${data}/agent/client-kubelet.crt`;
-  const listing = files('/etc/rancher /var/lib');
+  const listing = `[ ! -e /etc/rancher ] || ${files('/etc/rancher')}; ${files('/var/lib')}`;
   const { plan, left } = removed(setup, listing, { formerRole: 'server' });
   expect(left).toEqual(kept);
   expect(plan).toMatch(/; keep the local volumes in \/var\/lib\/rancher\/k3s\/storage$/);

@@ -2,6 +2,7 @@ import { posix } from 'node:path';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { quote } from '../../../src/core/shell.ts';
+import { dataDeletedBy } from '../../../src/engine/action.ts';
 import type { AnyStep } from '../../../src/engine/step.ts';
 import { asideFolder } from '../../../src/k3s/facts/aside-folders.ts';
 import { absentActions, uninstallDanger } from '../../../src/k3s/removal/absent.ts';
@@ -163,7 +164,8 @@ ${query.text}`);
       expect(absentActions(after, places)).toEqual([]);
       expect(after.kept).toEqual(before.kept);
       const plan = uninstallDanger(before, layout.data).what;
-      expect(/delete the local volume [^;]*_shop_data/.test(plan)).toBe(!said.includes('volume stays'));
+      const deleted = dataDeletedBy(absentActions(before, places));
+      expect(deleted.some((data) => data.endsWith('_shop_data'))).toBe(!said.includes('volume stays'));
       const keepsWhole = (path: string): boolean =>
         before.kept.some(({ kind }) => path.includes(`/${kind}/`)) ||
         !/^\/(?:var|etc)|^\/mnt\/(?:data|my disk\/k3s)\//.test(path);
