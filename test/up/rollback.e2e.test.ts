@@ -56,7 +56,7 @@ describe.skipIf(realReleases() !== undefined)('a server on SQLite and an agent, 
     expect(await rollback(1)).toContain('--gone agent-1');
     await lab.nodes.writeInventory();
     await on(lab, 'server-1', `cd ${server}/db/snapshots; head -c 600 fleet-before-* > cut.sqlite.tar`);
-    expect(await rollback(1, '--snapshot', 'cut.sqlite.tar')).toContain('It is damaged');
+    expect(await rollback(1, '--snapshot', 'cut.sqlite.tar')).toContain('error[SNAPSHOT_DAMAGED]');
     expect(errorsOf(await lab.cli.up({ expect: 1 }))[0]).toMatchObject({
       code: 'MINOR_DOWNGRADE',
       fix: expect.stringContaining('fleet rollback'),
