@@ -44,6 +44,8 @@ export interface Run {
    * plan was approved.
    */
   readonly deletesData?: readonly string[];
+  /** For a script that continues after a loss: finds that loss in its output. */
+  readonly warningIn?: (answer: Answer) => DeclaredProblem | undefined;
   /** See `plural` of a danger. */
   readonly plural?: string;
 }

@@ -76,7 +76,8 @@ describe.skipIf(realReleases() === undefined)(
 
     test('stop --pods ends the database cleanly', async () => {
       await untilWritten();
-      await lab.cli.run(['stop', '--pods', '--yes'], { expect: 0 });
+      const { stdout, stderr } = await lab.cli.run(['stop', '--pods', '--yes'], { expect: 0 });
+      expect(stdout + stderr).not.toContain('VOLUME_NOT_FLUSHED');
       expect(await on(lab, 'agent-1', 'pgrep postgres || true')).toBe('');
       await lab.cli.run(['start'], { expect: 0 });
       await expectCleanStops(3);

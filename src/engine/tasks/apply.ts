@@ -94,11 +94,21 @@ export class Applier {
       ...(context.isControlNode(session.host) ? [controlNode] : []),
     ] as const;
     const { signal, locks, control, beforeChange, promptInput, oneByOne } = context;
-    return perform(
+    const outcomes = await perform(
       changes.map(({ ready, ...pending }) => ({ ...pending, task: this.#acting(ready, pending.change) })),
       queries,
       { session, hosts, signal, locks, control, beforeChange, promptInput, oneByOne },
     );
+    for (const [index, outcome] of outcomes.entries()) this.#warn(changes[index] as TaskChange, outcome);
+    return outcomes;
+  }
+
+  #warn({ ready, change }: TaskChange, { answers }: Outcome): void {
+    for (const [index, action] of change.actions.entries()) {
+      const answer = answers[index];
+      const warning = action.kind === 'run' && answer !== undefined ? action.warningIn?.(answer) : undefined;
+      if (warning !== undefined) this.report.warning(ready, warning);
+    }
   }
 
   #acting(ready: ReadyTask, change: AnyChange): ActingTask {

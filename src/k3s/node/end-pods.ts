@@ -1,8 +1,10 @@
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
+import type { Run } from '../../engine/action.ts';
 import {
   awaitJobs,
   flushS,
+  forcedVolumesIn,
   unmountFunction,
   type VolumeKind,
   volumeKinds,
@@ -11,7 +13,10 @@ import {
 import { containerCalls, endContainerFunction, longestGraceS } from './stop-container.ts';
 
 /** A grace period and a flush for the users of each kind of volume and for the other pods, and 10 minutes for the rest of the script. */
-export const endPodsDeadlineMs: number = ((volumeKinds.length + 1) * (longestGraceS + flushS) + 600) * 1000;
+const deadlineMs = ((volumeKinds.length + 1) * (longestGraceS + flushS) + 600) * 1000;
+
+/** For every action whose script has `endPods` or `releaseVolumes`. */
+export const endingPods: Pick<Run, 'deadlineMs' | 'warningIn'> = { deadlineMs, warningIn: forcedVolumesIn };
 
 /** Stops k3s, whose kubelet would start the containers again. */
 function withFunctions(runtime: ShellScript, work: ShellScript): ShellScript {

@@ -407,6 +407,15 @@ export const dataDirectoryLeft = oldDataDirectory.variant({
   example: { host: 'agent1', directory: defaultDataFolder },
 });
 
+export const volumesForced = declareError('VOLUME_NOT_FLUSHED', {
+  explanation:
+    'A volume could not be flushed and unmounted in time, as when its server does not answer. fleet has unmounted it by force, so that the command can finish. This is a warning.',
+  message: ({ paths }: { paths: readonly string[] }) =>
+    `volumes were unmounted by force, and may lack their last writes: ${listed(paths)}`,
+  fix: 'Check that their storage is healthy. Then check the data of their applications before you rely on it.',
+  example: { paths: ['/var/lib/kubelet/pods/5f2c/volumes/kubernetes.io~nfs/data'] },
+});
+
 export const runtimeUnreachable = declareError('RUNTIME_UNREACHABLE', {
   explanation:
     "fleet cannot end the pods' containers in an external runtime, because the runtime is down or its client is missing.",

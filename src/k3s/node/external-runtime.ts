@@ -7,7 +7,7 @@ import { type ImpactCheck, impactCheck } from '../../engine/impact.ts';
 import type { Installation } from '../facts/installation.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
 import { binaryPath } from '../rules/paths.ts';
-import { endPods, endPodsDeadlineMs } from './end-pods.ts';
+import { endingPods, endPods } from './end-pods.ts';
 import { runtimeUnreachable } from './error-codes.ts';
 import { type ConfigFiles, installedSettings } from './host-settings.ts';
 import type { K3sNodeView } from './node.ts';
@@ -105,7 +105,7 @@ export function endPodContainers(
     subject: dangerSubject('pod-containers', ending),
     danger: 'interrupts',
     survives: true,
-    deadlineMs: endPodsDeadlineMs,
+    ...endingPods,
     script: sh`${endPods(functions)}
 ids=$(${list}) || exit 0
 for id in $ids; do

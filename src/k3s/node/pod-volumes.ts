@@ -1,8 +1,12 @@
+import { linesOf } from '../../ansible/facts/answer-lines.ts';
+import type { DeclaredProblem } from '../../core/declare-error.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
+import type { Answer } from '../../ssh/connection.ts';
 import { configPartsFolder } from '../facts/kept.ts';
 import { hasOtherKubelet } from '../facts/own-files.ts';
 import { configPath, kubeletFolder } from '../rules/paths.ts';
+import { volumesForced } from './error-codes.ts';
 
 /**
  * The volumes that need the network or another pod, in the order of their unmounting: a pod that serves a `shared` file system (NFS, SMB,
@@ -66,4 +70,14 @@ for_mounts() {
     await_jobs "$3" $started || kill $started 2> /dev/null
   }
 }
-unmount_volumes() { for_mounts "$1" flush_mount ${scaled(flushS)}; for_mounts "$1" force_mount ${scaled(10)}; }`;
+unmount_volumes() {
+  for_mounts "$1" flush_mount ${scaled(flushS)}
+  volume_mounts "$1" | sed 's/^[^ ]*/forced/'
+  for_mounts "$1" force_mount ${scaled(10)}
+}`;
+
+/** The `warningIn` of a script that calls `unmount_volumes`. */
+export function forcedVolumesIn({ stdout }: Answer): DeclaredProblem | undefined {
+  const paths = [...new Set(linesOf(stdout, 'forced'))];
+  return paths.length === 0 ? undefined : volumesForced({ paths });
+}

@@ -5,7 +5,7 @@ import { removeGuard } from '../facts/start-guard.ts';
 import { configuredDataFolder, type K3sPlaces, type K3sTraces, walkOfAllFiles } from '../facts/traces.ts';
 import { ciliumPins, pluginDevices, pluginRules } from '../rules/network-plugins.ts';
 import { killallPath } from '../rules/paths.ts';
-import { endPods, endPodsDeadlineMs } from './end-pods.ts';
+import { endingPods, endPods } from './end-pods.ts';
 import { killSandboxes, ownContainerd } from './own-containerd.ts';
 
 /**
@@ -77,7 +77,7 @@ done`;
 export function stopWithKillall(dataFolder: string, spared: Spared): Run {
   return {
     ...longRun,
-    deadlineMs: endPodsDeadlineMs,
+    ...endingPods,
     what: `end the pods within their grace periods, unmount their volumes, run ${killallPath}, and remove the pod network`,
     script: sh`${endPods(ownContainerd)}
 ${killSandboxes}
@@ -98,7 +98,7 @@ done`;
 /** For k3s that was installed without its install script, as by techno-tim's playbook. */
 export const stopWithoutKillall: Run = {
   ...longRun,
-  deadlineMs: endPodsDeadlineMs,
+  ...endingPods,
   what: 'end the pods within their grace periods, unmount their volumes, and remove the pod network',
   script: sh`${stopUnits}
 ${endPods(ownContainerd)}

@@ -5,7 +5,7 @@ import { ask, askStable, type Fact } from '../../engine/fact.ts';
 import { change, type Plan, unchanged } from '../../engine/step.ts';
 import type { Installation } from '../facts/installation.ts';
 import { binaryPath } from '../rules/paths.ts';
-import { endPodsDeadlineMs, releaseVolumes } from './end-pods.ts';
+import { endingPods, releaseVolumes } from './end-pods.ts';
 import { externalRuntimeOf } from './external-runtime.ts';
 import { askConfigFiles, type ConfigFiles } from './host-settings.ts';
 import { k3sStep } from './k3s-step.ts';
@@ -64,7 +64,7 @@ export const k3sVolumesUnmountedStep = k3sStep<typeof args, Observed>({
           subject: dangerSubject('pod-volumes', kind),
           danger: 'interrupts',
           survives: true,
-          deadlineMs: endPodsDeadlineMs,
+          ...endingPods,
           script: releaseVolumes(runtime, kind),
         },
       ],

@@ -5,6 +5,7 @@ import { argumentsOf } from '../../../src/ansible/steps/arguments.ts';
 import { sh } from '../../../src/core/shell.ts';
 import { Approval } from '../../../src/engine/approval/approval.ts';
 import { change, defineStep } from '../../../src/engine/step.ts';
+import { forcedVolumesIn } from '../../../src/k3s/node/pod-volumes.ts';
 import { here, only, opened, planned, play, tasksIn } from '../run-here.ts';
 
 const remove = (name: string, more = '') =>
@@ -134,6 +135,36 @@ describe('an action that deletes data', () => {
     expect((await run.apply(undefined, true)).status).toBe('changed');
     expect(existsSync(join(where.folder, 'volume'))).toBe(false);
   });
+});
+
+test('a loss in the output of a script is a warning, also of one that survives its connection', async () => {
+  const unmount = defineStep({
+    name: 'unmount',
+    summary: 'The volume is unmounted.',
+    args: argumentsOf([], {}),
+    examples: ['- unmount:\n'],
+    look: () => ({}),
+    plan: () =>
+      change(
+        'it is mounted',
+        [
+          { kind: 'run', what: 'flush', script: sh`true`, warningIn: forcedVolumesIn },
+          {
+            kind: 'run',
+            what: 'force',
+            script: sh`echo forced /a`,
+            survives: true,
+            warningIn: forcedVolumesIn,
+          },
+        ],
+        { imperative: true },
+      ),
+  });
+  const { run, events } = await opened(await here({}), play('- unmount:\n'), { steps: [unmount] });
+  expect((await run.apply()).status).toBe('changed');
+  expect(only(events, 'warning')).toMatchObject([
+    { code: 'VOLUME_NOT_FLUSHED', host: 'a', message: expect.stringMatching(/: \/a$/) },
+  ]);
 });
 
 test('a task that is known after apply has the dangers that it would have now', async () => {

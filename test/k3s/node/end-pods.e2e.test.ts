@@ -46,8 +46,9 @@ describe.for([
     }
 
     async function notesAfter(action: Run): Promise<readonly string[]> {
-      await node.perform([action]);
-      return (await node.says('cat /srv/notes')).split('\n');
+      const [answer] = await node.perform([action]);
+      const warning = answer && action.warningIn?.(answer);
+      return [...(await node.says('cat /srv/notes')).split('\n'), ...(warning ? [warning.message] : [])];
     }
 
     const program = (path: string, text: string): string =>
@@ -132,6 +133,7 @@ describe.for([
         `umount ${volume('b', 'nfs')}`,
         `umount -f -l ${volume('a', 'nfs')}`,
         'engine 0 cni0',
+        `volumes were unmounted by force, and may lack their last writes: ${volume('a', 'nfs')}`,
       ]);
     });
 
