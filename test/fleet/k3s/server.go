@@ -423,7 +423,7 @@ func (s *server) listen() {
 	if len(chain.Certificate) == 1 {
 		chain.Certificate = append(chain.Certificate, s.pki.cas["server-ca"].cert.Raw)
 	}
-	cfg := &tls.Config{Certificates: []tls.Certificate{chain}, ClientAuth: tls.VerifyClientCertIfGiven, ClientCAs: s.pki.cas["client-ca"].pool(), NextProtos: []string{"http/1.1"}}
+	cfg := &tls.Config{Certificates: []tls.Certificate{chain}, ClientAuth: tls.VerifyClientCertIfGiven, ClientCAs: s.pki.cas["client-ca"].pool(), NextProtos: []string{"h2", "http/1.1"}}
 	srv := &http.Server{Handler: http.HandlerFunc(s.serveHTTP), ErrorLog: quietLog}
 	go srv.Serve(tls.NewListener(ln, cfg))
 }
