@@ -191,7 +191,15 @@ describe('one server and an agent, root logged in, releases from a server', () =
       before = new Map();
       for (const node of lab.nodes.nodes) before.set(node.name, await serviceStarts(lab, node));
       await lab.write({ k3s_version: next });
-      up = await lab.cli.up();
+      up = await lab.cli.up({ env: { FLEET_PRESSURE_WATCH: '20' } });
+    });
+
+    test('no node is watched for pressure, but each starts its test pod', () => {
+      const waits = ofKind(up.events, 'task-waiting').map(({ host, reason }) => `${host}: ${reason}`);
+      expect(waits.filter((wait) => /pressure|test pod/.test(wait))).toEqual([
+        'server-1: its test pod is starting',
+        'agent-1: its test pod is starting',
+      ]);
     });
 
     test('the server first, then the agent, each with its new binary and one restart', async () => {

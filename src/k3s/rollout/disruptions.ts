@@ -84,6 +84,7 @@ function checkOf({ desired, observed, version, target }: NodeView): Disruption['
     role: desired.role,
     invocation: observed?.invocation ?? '',
     irreversibleAt: isIrreversible ? target.text : undefined,
+    isPatch: !isIrreversible && observed?.restartReason === inputsChange(['version']),
   };
 }
 

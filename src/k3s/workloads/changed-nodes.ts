@@ -18,6 +18,12 @@ export function isRevert(nodes: readonly ChangedNode[], { host, edits = [] }: Di
   );
 }
 
+/** Whether a change can give a node pressure. A patch version alone keeps the kubelet's thresholds, its defaults, and the pods. */
+export function mayCausePressure({ check, edits = [], reboots }: Disruption): boolean {
+  // The version is one edit.
+  return check?.isPatch !== true || edits.length > 1 || reboots;
+}
+
 /**
  * A node whose wave begins. It keeps being compared with its health before the rollout, so that a second change does not make the harm
  * of the first one count as old.

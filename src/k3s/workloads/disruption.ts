@@ -21,7 +21,11 @@ export interface Disruption {
   readonly edits?: readonly Edit[];
   /** Present if its play checks the node after the restart. */
   readonly check?:
-    | (Pick<NonNullable<ChangedNode['check']>, 'invocation' | 'irreversibleAt'> & { readonly role: Role })
+    | (Pick<NonNullable<ChangedNode['check']>, 'invocation' | 'irreversibleAt'> & {
+        readonly role: Role;
+        /** k3s restarts only for another patch version: no other file that it reads has changed. */
+        readonly isPatch?: boolean;
+      })
     | undefined;
 }
 

@@ -9,7 +9,14 @@ import {
   mergedBaseline,
   shortfalls,
 } from './baseline.ts';
-import { begunNode, type CheckOutcome, isRevert, pressuredNodes, withOutcome } from './changed-nodes.ts';
+import {
+  begunNode,
+  type CheckOutcome,
+  isRevert,
+  mayCausePressure,
+  pressuredNodes,
+  withOutcome,
+} from './changed-nodes.ts';
 import type { Disruption, DownNode } from './disruption.ts';
 import { type Edit, idOf } from './edits.ts';
 import {
@@ -36,7 +43,7 @@ export interface GateRequest {
   /** `--accept-unavailable` */
   readonly acceptsLosses: boolean;
   readonly timeoutS: number;
-  /** How long the first changed nodes of each role are watched for pressure. */
+  /** How long the first changed nodes of each role are watched for pressure, if their change can cause any. */
   readonly watchS: number;
 }
 
@@ -295,11 +302,13 @@ export function begun(
   const watchedRoles = [...gate.watchedRoles];
   for (const one of wave.filter(({ edits = [] }) => edits.length > 0)) {
     const earlier = nodes.get(one.host);
-    const watchS = gate.watchedRoles.some((role) => role === one.check?.role) ? 0 : gate.watchS;
+    // The check also answers for what an earlier run has done to the node.
+    const isAtRisk = earlier !== undefined || mayCausePressure(one);
+    const watchS = isAtRisk && !gate.watchedRoles.some((role) => role === one.check?.role) ? gate.watchS : 0;
     const node = begunNode(earlier, one, state, { watchS, isReverted: isOnlyReverted(gate, one) });
     nodes.set(one.host, node);
     // A node that an earlier run has changed gets other edits than the rest, so it cannot stand for them.
-    if (earlier === undefined && node.check !== undefined && one.check !== undefined)
+    if (earlier === undefined && isAtRisk && node.check !== undefined && one.check !== undefined)
       watchedRoles.push(one.check.role);
   }
   return {

@@ -450,6 +450,46 @@ describe('after a change of the configuration that has done harm', () => {
     expect(changedNodes(gate.state)[1]?.check?.watchS).toBe(20);
   });
 
+  describe('a patch version', () => {
+    const version = editOf('k3s_version', from, to);
+    const patch = (name: string, more: Partial<Disruption> = {}) =>
+      restart(name, {
+        upgrade: { from, to },
+        edits: [version],
+        check: { role: 'agent', invocation: '1', isPatch: true },
+        ...more,
+      });
+
+    it.each<[string, Disruption[], number[]]>([
+      ['alone is not watched', [patch('c'), patch('a', { drains: 'yes' })], [0, 0]],
+      ['with a setting is watched', [patch('c', { edits: [version, other] })], [20]],
+      ['with a reboot is watched', [patch('c', { reboots: true })], [20]],
+      ['does not stand for a node with a setting', [patch('c'), configure('a', version, other)], [0, 20]],
+    ])('%s', async (_, waves, seconds) => {
+      const cluster = new Cluster();
+      const gate = await cluster.gate();
+      for (const one of waves) await cluster.wave(gate, [one], healthy);
+      expect(changedNodes(gate.state).map(({ check }) => check?.watchS)).toEqual(seconds);
+    });
+
+    it('is watched on a node whose earlier change is unchecked', async () => {
+      const cluster = new Cluster();
+      await cluster.wave(await cluster.gate(), [configure('c', harmful)], healthy);
+      const gate = await cluster.gate();
+      await cluster.wave(gate, [patch('c')], healthy);
+      expect(changedNodes(gate.state)[0]?.check?.watchS).toBe(20);
+    });
+
+    it('holds the next wave for pressure that shows after the check', async () => {
+      const cluster = new Cluster();
+      const gate = await cluster.gate();
+      await cluster.wave(gate, [patch('a')], healthy);
+      await gate.noteChecks(() => 'passed');
+      const pressed = [node('a', { conditions: [pressure('Disk')] }), ...healthy];
+      expect([healthy, pressed].map((now) => gate.admits([patch('c')], stateOf(now)))).toEqual([true, false]);
+    });
+  });
+
   it('a failed check stops the run also if the rollback fails', () => {
     const stops = (cause?: unknown) =>
       stopsRollout(new FleetError({ code: 'WAIT_TIMED_OUT', message: '', cause }).within({ host: 'a' }));
