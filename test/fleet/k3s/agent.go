@@ -582,7 +582,7 @@ func newBalancer(o *options, dataDir string) *balancer {
 		fatalf("Error: %v", err)
 	}
 	infof("Running load balancer k3s-agent-load-balancer 127.0.0.1:%d -> [%s] [default: %s]", b.port, strings.Join(b.servers, " "), host)
-	go b.serve(ln)
+	go forward(ln, b.dial)
 	return b
 }
 
@@ -604,6 +604,10 @@ func (b *balancer) dial(ctx context.Context, _, _ string) (net.Conn, error) {
 	b.mu.Lock()
 	targets := append([]string{b.first}, b.servers...)
 	b.mu.Unlock()
+	return dialFirst(ctx, targets)
+}
+
+func dialFirst(ctx context.Context, targets []string) (net.Conn, error) {
 	err := errors.New("no servers")
 	for _, t := range targets {
 		d := net.Dialer{Timeout: 2 * time.Second}
@@ -615,7 +619,8 @@ func (b *balancer) dial(ctx context.Context, _, _ string) (net.Conn, error) {
 	return nil, err
 }
 
-func (b *balancer) serve(ln net.Listener) {
+// forward passes bytes on, until either side ends.
+func forward(ln net.Listener, dial func(ctx context.Context, _, _ string) (net.Conn, error)) {
 	for {
 		in, err := ln.Accept()
 		if err != nil {
@@ -623,12 +628,15 @@ func (b *balancer) serve(ln net.Listener) {
 		}
 		go func() {
 			defer in.Close()
-			out, err := b.dial(context.Background(), "", "")
+			out, err := dial(context.Background(), "", "")
 			if err != nil {
 				return
 			}
 			defer out.Close()
-			go io.Copy(out, in)
+			go func() {
+				io.Copy(out, in)
+				out.Close()
+			}()
 			io.Copy(in, out)
 		}()
 	}

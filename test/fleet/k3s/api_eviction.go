@@ -9,6 +9,8 @@ import (
 
 // evict removes a pod unless a PodDisruptionBudget forbids it now.
 func (a *api) evict(ns, name string, eviction obj, dry bool) error {
+	a.evicting.Lock()
+	defer a.evicting.Unlock()
 	pods := builtin("pods")
 	pod, err := a.get(pods, ns, name)
 	if err != nil {
@@ -19,14 +21,8 @@ func (a *api) evict(ns, name string, eviction obj, dry bool) error {
 			return err
 		}
 	}
-	if dry || len(listAt(eviction, "deleteOptions", "dryRun")) > 0 {
-		return nil
-	}
-	opt := deleteOptions{}
-	if g, ok := numAt(eviction, "deleteOptions", "gracePeriodSeconds"); ok {
-		opt.grace = &g
-	}
-	_, err = a.delete(pods, ns, name, opt)
+	opt := parseDeleteOptions(mapAt(eviction, "deleteOptions"))
+	_, err = a.dryIf(dry || opt.dry).delete(pods, ns, name, opt)
 	return err
 }
 
@@ -139,18 +135,29 @@ func controllerOf(o obj) obj {
 	return nil
 }
 
-// orphanDependents takes an object's name off the things it owns.
-func (a *api) orphanDependents(o obj) error {
+// dependents gives the pods and ReplicaSets that an object controls.
+func (a *api) dependents(o obj) (out []obj) {
 	for _, plural := range []string{"pods", "replicasets"} {
-		r := builtin(plural)
-		items, _ := a.list(r, nsOf(o))
+		items, _ := a.list(builtin(plural), nsOf(o))
 		for _, item := range items {
 			if c := controllerOf(item); c != nil && c["uid"] == uidOf(o) {
-				err := a.modify(r, nsOf(item), nameOf(item), false, func(x obj) bool { drop(x, "metadata", "ownerReferences"); return true })
-				if err != nil {
-					return err
-				}
+				out = append(out, item)
 			}
+		}
+	}
+	return out
+}
+
+func (a *api) resourceOf(o obj) *resource {
+	return a.findKind(strAt(o, "apiVersion"), strAt(o, "kind"))
+}
+
+// orphanDependents takes an object's name off the things it owns.
+func (a *api) orphanDependents(o obj) error {
+	for _, item := range a.dependents(o) {
+		err := a.modify(a.resourceOf(item), nsOf(item), nameOf(item), false, func(x obj) bool { drop(x, "metadata", "ownerReferences"); return true })
+		if err != nil {
+			return err
 		}
 	}
 	return nil

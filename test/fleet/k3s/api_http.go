@@ -32,12 +32,13 @@ func writeError(w http.ResponseWriter, err error) {
 
 // request is one parsed API request below /api or /apis.
 type request struct {
-	res          *resource
-	ns, name     string
-	sub          string
-	watch, table bool
-	wholeObject  bool // tables with whole objects in them
-	query        url.Values
+	res      *resource
+	ns, name string
+	sub      string
+	watch    bool
+	as       string // the form that Accept asks for: Table, PartialObjectMetadata(List), or none
+	gzip     bool
+	query    url.Values
 }
 
 // ServeHTTP answers an authenticated request.
@@ -77,11 +78,10 @@ func (a *api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		writeError(w, &apiError{500, "", errTimeout.Error(), nil})
 		return
 	}
-	if s, ok := a.store.(syncer); ok && r.Method == "GET" {
-		if err := s.sync(r.Context()); err != nil {
-			writeError(w, &apiError{500, "", errTimeout.Error(), nil})
-			return
-		}
+	// Writes too are checked against what other servers wrote. They wait for a leader on their own.
+	if s, ok := a.store.(syncer); ok && s.sync(r.Context()) != nil && r.Method == "GET" {
+		writeError(w, &apiError{500, "", errTimeout.Error(), nil})
+		return
 	}
 	switch r.Method {
 	case "GET", "HEAD":
@@ -132,75 +132,91 @@ func (a *api) parse(path string, r *http.Request) (*request, error) {
 	if len(parts) > 2 {
 		req.sub = strings.Join(parts[2:], "/")
 	}
+	if !req.res.serves(req.sub) {
+		return nil, missing
+	}
 	if !req.res.namespaced {
 		req.ns = ""
 	}
 	if t := req.query.Get("watch"); t == "1" || t == "true" {
 		req.watch = true
 	}
-	accept := r.Header.Get("Accept")
-	req.table = strings.Contains(accept, "as=Table")
-	req.wholeObject = req.query.Get("includeObject") == "Object"
+	req.as = acceptedForm(r.Header.Get("Accept"))
+	req.gzip = strings.Contains(r.Header.Get("Accept-Encoding"), "gzip")
 	return req, nil
 }
 
 func (a *api) handleGet(w http.ResponseWriter, r *http.Request, q *request) {
-	if q.watch {
+	switch {
+	case q.watch:
 		a.handleWatch(w, r, q)
-		return
-	}
-	if q.name != "" {
-		if q.sub == "log" {
-			a.podLog(w, q)
-			return
-		}
+	case q.name == "":
+		a.handleList(w, q)
+	case q.sub == "log":
+		a.podLog(w, q)
+	default:
 		o, err := a.get(q.res, q.ns, q.name)
-		if err != nil {
-			writeError(w, err)
-			return
+		if err == nil && q.sub == "scale" {
+			o = scaleOf(o)
 		}
-		if q.sub == "scale" {
-			writeJSON(w, 200, scaleOf(o))
-			return
-		}
-		if q.table {
-			writeJSON(w, 200, table(q.res, []obj{o}, strAt(o, "metadata", "resourceVersion"), q.wholeObject))
-			return
-		}
-		writeJSON(w, 200, o)
-		return
+		q.answer(w, 200, o, err)
 	}
-	sel, err := parseSelectors(q.query.Get("labelSelector"), q.query.Get("fieldSelector"))
+}
+
+// pageStart is what a continue token holds: all pages show the revision of the first.
+type pageStart struct {
+	Rev   int64
+	After string // a key
+}
+
+// recordsFrom gives what a list has left at a continue token, or all of it.
+func (a *api) recordsFrom(prefix, token string) ([]record, int64, error) {
+	if token == "" {
+		recs, rev := a.store.replica().list(prefix)
+		return recs, rev, nil
+	}
+	var start pageStart
+	data, err := base64.RawURLEncoding.DecodeString(token)
+	if err != nil || json.Unmarshal(data, &start) != nil {
+		return nil, 0, &apiError{400, "BadRequest", "invalid continue token: continue key is not valid", nil}
+	}
+	recs, err := a.store.replica().listAt(prefix, start.Rev)
+	if err != nil {
+		return nil, 0, &apiError{410, "Expired", "The provided continue parameter is too old to display a consistent list result. You can start a new list without the continue parameter.", nil}
+	}
+	return recs[sort.Search(len(recs), func(i int) bool { return recs[i].Key > start.After }):], start.Rev, nil
+}
+
+func (a *api) handleList(w http.ResponseWriter, q *request) {
+	sel, err := parseSelectors(q.res, q.query.Get("labelSelector"), q.query.Get("fieldSelector"))
 	if err != nil {
 		writeError(w, err)
 		return
 	}
-	all, rev := a.list(q.res, q.ns)
-	items := []obj{}
-	for _, o := range all {
-		if sel.match(o) {
+	recs, rev, err := a.recordsFrom(q.res.prefix(q.ns), q.query.Get("continue"))
+	if err != nil {
+		writeError(w, err)
+		return
+	}
+	limit, _ := strconv.Atoi(q.query.Get("limit"))
+	items, metadata := []obj{}, obj{"resourceVersion": strconv.FormatInt(rev, 10)}
+	if q.res.custom {
+		metadata["continue"] = ""
+	}
+	for i, rec := range recs {
+		if limit > 0 && len(items) == limit {
+			token, _ := json.Marshal(pageStart{rev, recs[i-1].Key})
+			metadata["continue"] = base64.RawURLEncoding.EncodeToString(token)
+			if len(sel.labels)+len(sel.fields) == 0 {
+				metadata["remainingItemCount"] = len(recs) - i
+			}
+			break
+		}
+		if o := q.res.stamp(decode(rec)); sel.match(o) {
 			items = append(items, o)
 		}
 	}
-	revText := strconv.FormatInt(rev, 10)
-	if q.table {
-		writeJSON(w, 200, table(q.res, items, revText, q.wholeObject))
-		return
-	}
-	for _, o := range items {
-		delete(o, "kind") // lists carry the kind once
-		delete(o, "apiVersion")
-	}
-	metadata := obj{"resourceVersion": revText}
-	from, _ := strconv.Atoi(q.query.Get("continue"))
-	if from > 0 && from <= len(items) {
-		items = items[from:]
-	}
-	if limit, _ := strconv.Atoi(q.query.Get("limit")); limit > 0 && limit < len(items) {
-		metadata["continue"], metadata["remainingItemCount"] = strconv.Itoa(from+limit), len(items)-limit
-		items = items[:limit]
-	}
-	writeJSON(w, 200, obj{"kind": q.res.kind + "List", "apiVersion": q.res.apiVersion(), "metadata": metadata, "items": items})
+	q.answerList(w, items, metadata)
 }
 
 // podLog has something only for the pods in which Helm runs.
@@ -232,19 +248,18 @@ func (a *api) handleWatch(w http.ResponseWriter, r *http.Request, q *request) {
 	if q.name != "" {
 		fields = "metadata.name=" + q.name
 	}
-	sel, err := parseSelectors(q.query.Get("labelSelector"), fields)
+	sel, err := parseSelectors(q.res, q.query.Get("labelSelector"), fields)
 	if err != nil {
 		writeError(w, err)
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")
-	flusher, _ := w.(http.Flusher)
+	flush := w.(http.Flusher).Flush
+	if q.as == partialList {
+		return // Kubernetes ends such a watch without a word
+	}
 	send := func(kind string, o obj) {
-		var out any = q.res.stamp(o)
-		if q.table {
-			out = table(q.res, []obj{o}, strAt(o, "metadata", "resourceVersion"), q.wholeObject)
-		}
-		json.NewEncoder(w).Encode(obj{"type": kind, "object": out})
+		json.NewEncoder(w).Encode(obj{"type": kind, "object": q.form(q.res.stamp(o))})
 	}
 	prefix := q.res.prefix(q.ns)
 	rev, _ := strconv.ParseInt(q.query.Get("resourceVersion"), 10, 64)
@@ -257,9 +272,10 @@ func (a *api) handleWatch(w http.ResponseWriter, r *http.Request, q *request) {
 			}
 		}
 	}
-	w.WriteHeader(200)
-	if flusher != nil {
-		flusher.Flush()
+	bookmark := func() {
+		if q.query.Get("allowWatchBookmarks") == "true" && q.as != "Table" {
+			send("BOOKMARK", obj{"metadata": obj{"resourceVersion": strconv.FormatInt(rev, 10)}})
+		}
 	}
 	limit := 30 * time.Minute
 	if s, err := strconv.Atoi(q.query.Get("timeoutSeconds")); err == nil && s > 0 {
@@ -274,7 +290,6 @@ func (a *api) handleWatch(w http.ResponseWriter, r *http.Request, q *request) {
 			json.NewEncoder(w).Encode(obj{"type": "ERROR", "object": (&apiError{410, "Expired", fmt.Sprintf("too old resource version: %d", rev), nil}).status()})
 			return
 		}
-		sent := false
 		for _, c := range changes {
 			rev = c.Mod
 			if !strings.HasPrefix(c.Key, prefix) {
@@ -282,41 +297,30 @@ func (a *api) handleWatch(w http.ResponseWriter, r *http.Request, q *request) {
 			}
 			o := decode(c.record)
 			matches := sel.match(o)
-			before := false
-			if c.Prev != nil {
-				before = sel.match(decode(record{Value: c.Prev}))
-			}
+			previous := decode(record{Value: c.Prev, Mod: c.Mod})
+			before := c.Prev != nil && sel.match(previous)
 			switch {
 			case c.Deleted && before, !matches && before:
-				send("DELETED", o)
+				send("DELETED", previous) // as the watcher last saw it
 			case matches && !c.Deleted && !before:
 				send("ADDED", o)
 			case matches && !c.Deleted:
 				send("MODIFIED", o)
-			default:
-				continue
 			}
-			sent = true
 		}
-		if sent && flusher != nil {
-			flusher.Flush()
-		}
+		flush()
 		select {
 		case <-r.Context().Done():
 			return
 		case <-end:
+			bookmark()
 			return
 		case <-wake:
 		case <-bookmarks.C:
 			if a.store.ready() != nil {
 				return // a server without a quorum ends its watches
 			}
-			if q.query.Get("allowWatchBookmarks") == "true" && !q.table {
-				json.NewEncoder(w).Encode(obj{"type": "BOOKMARK", "object": obj{"kind": q.res.kind, "apiVersion": q.res.apiVersion(), "metadata": obj{"resourceVersion": strconv.FormatInt(rev, 10), "creationTimestamp": nil}}})
-				if flusher != nil {
-					flusher.Flush()
-				}
-			}
+			bookmark()
 		}
 	}
 }
@@ -364,7 +368,7 @@ func (a *api) handlePost(w http.ResponseWriter, r *http.Request, q *request) {
 		writeJSON(w, 201, obj{"kind": "Status", "apiVersion": "v1", "metadata": obj{}, "status": "Success", "code": 201})
 		return
 	case q.name != "" && q.sub == "binding":
-		err := a.modify(q.res, q.ns, q.name, false, func(p obj) bool { put(p, strAt(o, "target", "name"), "spec", "nodeName"); return true })
+		err := a.dryIf(q.dryRun()).modify(q.res, q.ns, q.name, false, func(p obj) bool { put(p, strAt(o, "target", "name"), "spec", "nodeName"); return true })
 		if err != nil {
 			writeError(w, err)
 			return
@@ -379,95 +383,93 @@ func (a *api) handlePost(w http.ResponseWriter, r *http.Request, q *request) {
 		writeError(w, &apiError{400, "BadRequest", fmt.Sprintf("%s in version %q cannot be handled as a %s", kind, q.res.version, q.res.kind), nil})
 		return
 	}
-	if q.dryRun() {
-		writeJSON(w, 201, q.res.stamp(o))
-		return
-	}
-	created, err := a.create(q.res, q.ns, o)
-	if err != nil {
-		writeError(w, err)
-		return
-	}
-	if q.table {
-		writeJSON(w, 201, table(q.res, []obj{created}, "", false))
-		return
-	}
-	writeJSON(w, 201, created)
+	o, err = a.dryIf(q.dryRun()).create(q.res, q.ns, o)
+	q.answer(w, 201, o, err)
 }
 
 func (a *api) handlePut(w http.ResponseWriter, r *http.Request, q *request) {
+	a = a.dryIf(q.dryRun())
 	o, err := readObject(r)
-	if err == nil && q.sub == "finalize" {
+	switch {
+	case err != nil:
+	case q.sub == "finalize":
 		err = a.remove(q.res, "", q.name, -1)
-	} else if err == nil && q.sub == "scale" {
+	case q.sub == "scale":
 		o, err = a.scale(q, o)
-	} else if err == nil {
-		if nameOf(o) != q.name {
-			err = &apiError{400, "BadRequest", "the name of the object does not match the name on the URL", nil}
-		} else if !q.dryRun() {
-			o, err = a.update(q.res, q.ns, q.name, o, q.sub == "status")
-		}
+	case nameOf(o) != q.name:
+		err = &apiError{400, "BadRequest", "the name of the object does not match the name on the URL", nil}
+	default:
+		o, err = a.update(q.res, q.ns, q.name, o, q.sub == "status")
 	}
-	if err != nil {
-		writeError(w, err)
-		return
-	}
-	writeJSON(w, 200, o)
+	q.answer(w, 200, o, err)
 }
 
 func (a *api) handlePatch(w http.ResponseWriter, r *http.Request, q *request) {
+	a = a.dryIf(q.dryRun())
 	body, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, 3<<20))
 	if err != nil {
 		writeError(w, &apiError{413, "RequestEntityTooLarge", err.Error(), nil})
 		return
 	}
 	contentType := r.Header.Get("Content-Type")
-	for tries := 0; ; tries++ {
+	if q.res.custom && strings.HasPrefix(contentType, strategic) {
+		writeError(w, errPatchType)
+		return
+	}
+	for {
 		old, err := a.get(q.res, q.ns, q.name)
 		if isCode(err, 404) && strings.HasPrefix(contentType, "application/apply-patch") {
 			o, err := applyPatch(obj{}, contentType, body)
-			if err == nil && !q.dryRun() {
+			if err == nil {
 				o, err = a.create(q.res, q.ns, o)
 			}
-			if err != nil {
-				writeError(w, err)
-				return
-			}
-			writeJSON(w, 201, o)
+			q.answer(w, 201, o, err)
 			return
 		}
 		if err != nil {
 			writeError(w, err)
 			return
 		}
-		given := old
 		if q.sub == "scale" {
-			given = scaleOf(old)
+			old = scaleOf(old)
 		}
-		next, err := applyPatch(given, contentType, body)
-		if err == nil && !q.dryRun() {
-			// A patch that names no resourceVersion is tried again on a conflict.
-			named := strings.Contains(string(body), "resourceVersion")
+		next, err := applyPatch(old, contentType, body)
+		version := strAt(next, "metadata", "resourceVersion")
+		switch {
+		case err != nil:
+		case version != "" && version != strAt(old, "metadata", "resourceVersion"):
+			err = conflict(q.res, q.name)
+		case uidOf(next) != "" && uidOf(next) != uidOf(old):
+			err = invalid(q.res, q.name, fmt.Sprintf("metadata.uid: Invalid value: %q: field is immutable", uidOf(next)))
+		default:
 			if q.sub == "scale" {
 				next, err = a.scale(q, next)
 			} else {
 				next, err = a.update(q.res, q.ns, q.name, next, q.sub == "status")
 			}
-			if isCode(err, 409) && !named && tries < 5 {
+			// Someone else was faster: the patch is applied to what they left.
+			if isCode(err, 409) && r.Context().Err() == nil {
 				continue
 			}
 		}
-		if err != nil {
-			writeError(w, err)
-			return
-		}
-		if q.table {
-			writeJSON(w, 200, table(q.res, []obj{next}, "", false))
-			return
-		}
-		writeJSON(w, 200, next)
+		q.answer(w, 200, next, err)
 		return
 	}
+}
+
+// deleteOptions reads the query only if there is no body, as Kubernetes does: ?dryRun=All beside a body deletes.
+func (q *request) deleteOptions(body obj) deleteOptions {
+	opt := parseDeleteOptions(body)
+	if len(body) == 0 {
+		opt.dry, opt.propagation = q.dryRun(), q.query.Get("propagationPolicy")
+		if g, err := strconv.ParseFloat(q.query.Get("gracePeriodSeconds"), 64); err == nil {
+			opt.grace = &g
+		}
+	}
+	if opt.propagation == "" && q.res.kind == "Job" {
+		opt.propagation = "Orphan" // the default of batch/v1; kubectl asks for Background
+	}
+	return opt
 }
 
 func (a *api) handleDelete(w http.ResponseWriter, r *http.Request, q *request) {
@@ -476,30 +478,20 @@ func (a *api) handleDelete(w http.ResponseWriter, r *http.Request, q *request) {
 		writeError(w, err)
 		return
 	}
-	opt := deleteOptions{uid: strAt(body, "preconditions", "uid"), version: strAt(body, "preconditions", "resourceVersion"), orphan: strAt(body, "propagationPolicy") == "Orphan" || q.query.Get("propagationPolicy") == "Orphan"}
-	if g, ok := numAt(body, "gracePeriodSeconds"); ok {
-		opt.grace = &g
-	} else if g, err := strconv.ParseFloat(q.query.Get("gracePeriodSeconds"), 64); err == nil {
-		opt.grace = &g
-	}
+	opt := q.deleteOptions(body)
+	a = a.dryIf(opt.dry)
 	if q.name != "" {
-		o, err := a.get(q.res, q.ns, q.name)
-		if err == nil && !q.dryRun() {
-			o, err = a.delete(q.res, q.ns, q.name, opt)
+		o, err := a.delete(q.res, q.ns, q.name, opt)
+		if err != nil || at(o, "metadata", "deletionTimestamp") != nil || q.res.kind == "Pod" {
+			q.answer(w, 200, o, err)
+			return
 		}
-		switch {
-		case err != nil:
-			writeError(w, err)
-		case at(o, "metadata", "deletionTimestamp") != nil:
-			writeJSON(w, 200, o)
-		default:
-			d := q.res.details(q.name)
-			d["uid"] = uidOf(o)
-			writeJSON(w, 200, obj{"kind": "Status", "apiVersion": "v1", "metadata": obj{}, "status": "Success", "details": d})
-		}
+		d := q.res.details(q.name)
+		d["uid"] = uidOf(o)
+		writeJSON(w, 200, obj{"kind": "Status", "apiVersion": "v1", "metadata": obj{}, "status": "Success", "details": d})
 		return
 	}
-	sel, err := parseSelectors(q.query.Get("labelSelector"), q.query.Get("fieldSelector"))
+	sel, err := parseSelectors(q.res, q.query.Get("labelSelector"), q.query.Get("fieldSelector"))
 	if err != nil {
 		writeError(w, err)
 		return
@@ -513,7 +505,7 @@ func (a *api) handleDelete(w http.ResponseWriter, r *http.Request, q *request) {
 			}
 		}
 	}
-	writeJSON(w, 200, obj{"kind": q.res.kind + "List", "apiVersion": q.res.apiVersion(), "metadata": obj{"resourceVersion": strconv.FormatInt(rev, 10)}, "items": items})
+	q.answerList(w, items, obj{"resourceVersion": strconv.FormatInt(rev, 10)})
 }
 
 func scaleOf(o obj) obj {

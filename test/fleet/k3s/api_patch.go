@@ -19,6 +19,8 @@ var mergeKeys = map[string]string{
 // mergeSets are lists of plain values that a strategic merge patch unites.
 var mergeSets = map[string]bool{"finalizers": true}
 
+var errPatchType = &apiError{415, "UnsupportedMediaType", "the body of the request was in an unknown format - accepted media types include: application/json-patch+json, application/merge-patch+json, application/apply-patch+yaml", nil}
+
 // applyPatch gives the object after a patch of a content type.
 func applyPatch(o obj, contentType string, body []byte) (obj, error) {
 	o = deepCopy(o)
@@ -48,7 +50,7 @@ func applyPatch(o obj, contentType string, body []byte) (obj, error) {
 		}
 		return strategicMerge(o, p), nil
 	}
-	return nil, &apiError{415, "UnsupportedMediaType", "the body of the request was in an unknown format - accepted media types include: application/json-patch+json, application/merge-patch+json, application/apply-patch+yaml", nil}
+	return nil, errPatchType
 }
 
 func mergePatch(target obj, patch obj) obj {
@@ -212,7 +214,8 @@ func jsonPatch(o obj, body []byte) (obj, error) {
 			err = fmt.Errorf("unexpected kind: %s", s.Op)
 		}
 		if err != nil {
-			return nil, &apiError{422, "Invalid", "the server rejected our request due to an error in our request: " + err.Error(), nil}
+			debugf("JSON patch: %v", err) // Kubernetes does not tell the client which step failed
+			return nil, &apiError{422, "Invalid", "the server rejected our request due to an error in our request", obj{}}
 		}
 	}
 	out, ok := doc.(obj)
@@ -263,9 +266,7 @@ func pointerEdit(v any, path []string, value any, how string) (any, error) {
 				return nil, fmt.Errorf("unable to remove nonexistent key: %s", p)
 			}
 			delete(t, p)
-		case last && how == "replace" && !ok:
-			return nil, fmt.Errorf("replace operation does not apply: doc is missing key: %s", p)
-		case last:
+		case last: // Kubernetes also "replaces" a key that is missing
 			t[p] = value
 		case !ok:
 			return nil, fmt.Errorf("doc is missing path: %s", p)

@@ -18,6 +18,7 @@ type resource struct {
 	categories       []string
 	status, eviction bool // subresources
 	binding          bool
+	custom           bool   // defined by a CustomResourceDefinition
 	removed          string // the Kubernetes release that does not serve it any more, "1.32"
 }
 
@@ -26,6 +27,27 @@ func (r *resource) apiVersion() string {
 		return r.version
 	}
 	return r.group + "/" + r.version
+}
+
+// serves tells whether it has a subresource.
+func (r *resource) serves(sub string) bool {
+	switch sub {
+	case "":
+		return true
+	case "status":
+		return r.status
+	case "eviction":
+		return r.eviction
+	case "binding":
+		return r.binding
+	case "log":
+		return r.kind == "Pod"
+	case "finalize":
+		return r.kind == "Namespace"
+	case "scale":
+		return r.group == "apps" && r.kind != "DaemonSet"
+	}
+	return false
 }
 
 // key is where an object lives in the datastore.
@@ -124,6 +146,7 @@ func parseResources() []*resource {
 		}
 		r.eviction = r.plural == "pods"
 		r.binding = r.plural == "pods"
+		r.custom = strings.HasSuffix(r.group, ".cattle.io")
 		out = append(out, r)
 	}
 	return out
@@ -176,7 +199,7 @@ func (a *api) allResources() []*resource {
 			}
 			r := &resource{group: strAt(crd, "spec", "group"), version: strAt(v, "name"), plural: strAt(crd, "spec", "names", "plural"),
 				kind: strAt(crd, "spec", "names", "kind"), singular: strAt(crd, "spec", "names", "singular"),
-				namespaced: strAt(crd, "spec", "scope") == "Namespaced", status: at(v, "subresources", "status") != nil}
+				namespaced: strAt(crd, "spec", "scope") == "Namespaced", status: at(v, "subresources", "status") != nil, custom: true}
 			for _, s := range listAt(crd, "spec", "names", "shortNames") {
 				if name, ok := s.(string); ok {
 					r.short = append(r.short, name)
@@ -278,8 +301,7 @@ func (a *api) resourceList(group, version string) obj {
 		if r.eviction {
 			list = append(list, obj{"name": "pods/eviction", "singularName": "", "namespaced": true, "group": "policy", "version": "v1", "kind": "Eviction", "verbs": []any{"create"}})
 		}
-		switch r.plural {
-		case "deployments", "replicasets", "statefulsets":
+		if r.serves("scale") {
 			list = append(list, obj{"name": r.plural + "/scale", "singularName": "", "namespaced": true, "group": "autoscaling", "version": "v1", "kind": "Scale", "verbs": []any{"get", "patch", "update"}})
 		}
 	}

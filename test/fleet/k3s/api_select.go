@@ -26,7 +26,33 @@ func (s selectors) match(o obj) bool {
 	return true
 }
 
-func parseSelectors(labelText, fieldText string) (selectors, error) {
+// selectableFields are those that a field selector may name besides metadata.name and metadata.namespace.
+var selectableFields = map[string]string{
+	"pods":                   "spec.nodeName spec.host spec.restartPolicy spec.schedulerName spec.serviceAccountName spec.hostNetwork status.phase status.podIP status.podIPs status.nominatedNodeName",
+	"events":                 "involvedObject.kind involvedObject.namespace involvedObject.name involvedObject.uid involvedObject.apiVersion involvedObject.resourceVersion involvedObject.fieldPath reason reportingComponent source type",
+	"nodes":                  "spec.unschedulable",
+	"namespaces":             "status.phase",
+	"secrets":                "type",
+	"services":               "spec.clusterIP spec.type",
+	"replicationcontrollers": "status.replicas",
+	"jobs.batch":             "status.successful",
+}
+
+func checkSelectable(r *resource, path string) error {
+	own := selectableFields[r.qualified()]
+	switch {
+	case path == "metadata.name", path == "metadata.namespace" && (r.namespaced || own == ""), strings.Contains(" "+own+" ", " "+path+" "):
+		return nil
+	case own == "" && !r.custom:
+		return &apiError{400, "BadRequest", fmt.Sprintf(`%q is not a known field selector: only "metadata.name", "metadata.namespace"`, path), nil}
+	}
+	return &apiError{400, "BadRequest", "field label not supported: " + path, nil}
+}
+
+// fieldPaths has the fields that are selected by another name than their path.
+var fieldPaths = map[string]string{"source": "source.component", "spec.host": "spec.nodeName", "status.successful": "status.succeeded"}
+
+func parseSelectors(r *resource, labelText, fieldText string) (selectors, error) {
 	var s selectors
 	for _, term := range splitTerms(labelText) {
 		f, err := labelTerm(term)
@@ -44,13 +70,19 @@ func parseSelectors(labelText, fieldText string) (selectors, error) {
 		} else {
 			return s, &apiError{400, "BadRequest", fmt.Sprintf("invalid field selector %q", term), nil}
 		}
+		if err := checkSelectable(r, path); err != nil {
+			return s, err
+		}
+		if other, ok := fieldPaths[path]; ok {
+			path = other
+		}
 		keys := strings.Split(path, ".")
 		s.fields = append(s.fields, func(o obj) bool {
 			v := at(o, keys...)
 			text := ""
 			if v != nil {
 				text = scalarText(v)
-			} else if path == "spec.unschedulable" {
+			} else if path == "spec.unschedulable" || path == "spec.hostNetwork" {
 				text = "false"
 			}
 			return (text == want) != not

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"regexp"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 )
@@ -15,8 +16,28 @@ import (
 // as kubectl and the controllers here can tell.
 type api struct {
 	store      store
-	advertise  string   // IP:port of this server
-	deprecated sync.Map // what was asked for of deprecated APIs, as labels of a metric
+	advertise  string     // IP:port of this server
+	deprecated sync.Map   // what was asked for of deprecated APIs, as labels of a metric
+	evicting   sync.Mutex // a budget is counted and spent in one step
+}
+
+// dryStore takes writes and keeps none.
+type dryStore struct{ store }
+
+func (s dryStore) write(_ context.Context, o op) (int64, error) {
+	old, ok := s.replica().get(o.Key)
+	if ok && o.Expect == 0 {
+		return 0, errConflict
+	}
+	return old.Mod, nil
+}
+
+// dryIf gives, for a dry run, an API that makes every check and changes nothing.
+func (a *api) dryIf(dry bool) *api {
+	if dry {
+		return &api{store: dryStore{a.store}}
+	}
+	return a
 }
 
 // apiError becomes a Status object.
@@ -48,7 +69,18 @@ func (r *resource) qualified() string {
 }
 
 func (r *resource) details(name string) obj {
-	return obj{"name": name, "group": r.group, "kind": r.plural}
+	d := obj{"name": name, "kind": r.plural}
+	if r.group != "" {
+		d["group"] = r.group
+	}
+	return d
+}
+
+// kindDetails name the kind where other details name the resource.
+func (r *resource) kindDetails(name string) obj {
+	d := r.details(name)
+	d["kind"] = r.kind
+	return d
 }
 
 func notFound(r *resource, name string) *apiError {
@@ -59,8 +91,15 @@ func conflict(r *resource, name string) *apiError {
 	return &apiError{409, "Conflict", fmt.Sprintf("Operation cannot be fulfilled on %s %q: the object has been modified; please apply your changes to the latest version and try again", r.qualified(), name), r.details(name)}
 }
 
+var causeReasons = map[string]string{"Invalid value": "FieldValueInvalid", "Required value": "FieldValueRequired", "Unsupported value": "FieldValueNotSupported"}
+
+// invalid takes its cause as "FIELD: KIND OF FAULT: …".
 func invalid(r *resource, name, what string) *apiError {
-	return &apiError{422, "Invalid", fmt.Sprintf("%s %q is invalid: %s", r.kind, name, what), r.details(name)}
+	field, message, _ := strings.Cut(what, ": ")
+	fault, _, _ := strings.Cut(message, ": ")
+	d := r.kindDetails(name)
+	d["causes"] = []any{obj{"reason": causeReasons[fault], "message": message, "field": field}}
+	return &apiError{422, "Invalid", fmt.Sprintf("%s %q is invalid: %s", r.kind, name, what), d}
 }
 
 // storeError turns a datastore's failure into what kube-apiserver answers then.
@@ -135,7 +174,9 @@ func (a *api) writeObject(r *resource, o obj, expect int64) (obj, error) {
 	if err != nil {
 		return nil, storeError(err)
 	}
-	put(o, strconv.FormatInt(rev, 10), "metadata", "resourceVersion")
+	if rev > 0 { // what a dry run creates has none
+		put(o, strconv.FormatInt(rev, 10), "metadata", "resourceVersion")
+	}
 	return o, nil
 }
 
@@ -259,7 +300,7 @@ func fillDefaults(r *resource, o obj) {
 }
 
 // update replaces an object, guarded by its resourceVersion where it names one.
-// With statusOnly only the status counts, otherwise all but the status.
+// With statusOnly only the status counts (of a pod also labels and annotations), otherwise all but the status.
 func (a *api) update(r *resource, ns, name string, o obj, statusOnly bool) (obj, error) {
 	old, err := a.get(r, ns, name)
 	if err != nil {
@@ -269,11 +310,22 @@ func (a *api) update(r *resource, ns, name string, o obj, statusOnly bool) (obj,
 	if version != "" && version != strAt(old, "metadata", "resourceVersion") {
 		return nil, conflict(r, name)
 	}
+	if uid := uidOf(o); uid != "" && uid != uidOf(old) {
+		return nil, conflict(r, name)
+	}
 	next := r.stamp(deepCopy(o))
 	if statusOnly {
-		status := next["status"]
+		given := next
 		next = deepCopy(old)
-		next["status"] = status
+		next["status"] = given["status"]
+		if r.kind == "Pod" {
+			for _, f := range []string{"labels", "annotations"} {
+				drop(next, "metadata", f)
+				if v := mapAt(given, "metadata", f); len(v) > 0 {
+					put(next, v, "metadata", f)
+				}
+			}
+		}
 	} else if r.status {
 		if old["status"] != nil {
 			next["status"] = old["status"]
@@ -324,12 +376,37 @@ func (a *api) remove(r *resource, ns, name string, expect int64) error {
 
 // deleteOptions are what a client says with a DELETE.
 type deleteOptions struct {
-	grace      *float64
-	uid        string
-	version    string
-	background bool
-	orphan     bool
+	grace       *float64
+	uid         string
+	version     string
+	propagation string // Orphan, Foreground; anything else is Background
+	dry         bool
 }
+
+func parseDeleteOptions(o obj) deleteOptions {
+	opt := deleteOptions{uid: strAt(o, "preconditions", "uid"), version: strAt(o, "preconditions", "resourceVersion"),
+		propagation: strAt(o, "propagationPolicy"), dry: len(listAt(o, "dryRun")) > 0}
+	if g, ok := numAt(o, "gracePeriodSeconds"); ok {
+		opt.grace = &g
+	}
+	return opt
+}
+
+// refusal says which precondition an object does not meet.
+func (opt deleteOptions) refusal(r *resource, o obj) error {
+	why := ""
+	if version := strAt(o, "metadata", "resourceVersion"); opt.uid != "" && opt.uid != uidOf(o) {
+		why = fmt.Sprintf("the UID in the precondition (%s) does not match the UID in record (%s). The object might have been deleted and then recreated", opt.uid, uidOf(o))
+	} else if opt.version != "" && opt.version != version {
+		why = fmt.Sprintf("the ResourceVersion in the precondition (%s) does not match the ResourceVersion in record (%s). The object might have been modified", opt.version, version)
+	} else {
+		return nil
+	}
+	return &apiError{409, "Conflict", fmt.Sprintf("Operation cannot be fulfilled on %s %q: %s", r.kind, nameOf(o), why), r.kindDetails(nameOf(o))}
+}
+
+// foregroundFinalizer holds an owner until the garbage collector has deleted its dependents.
+const foregroundFinalizer = "foregroundDeletion"
 
 // delete removes an object, or marks it where finalizers or a kubelet must act first.
 func (a *api) delete(r *resource, ns, name string, opt deleteOptions) (obj, error) {
@@ -338,8 +415,8 @@ func (a *api) delete(r *resource, ns, name string, opt deleteOptions) (obj, erro
 		if err != nil {
 			return nil, err
 		}
-		if opt.uid != "" && opt.uid != uidOf(o) || opt.version != "" && opt.version != strAt(o, "metadata", "resourceVersion") {
-			return nil, conflict(r, name)
+		if err := opt.refusal(r, o); err != nil {
+			return nil, err
 		}
 		expect, _ := strconv.ParseInt(strAt(o, "metadata", "resourceVersion"), 10, 64)
 		if g, ok := numAt(o, "spec", "terminationGracePeriodSeconds"); ok && opt.grace == nil {
@@ -347,7 +424,10 @@ func (a *api) delete(r *resource, ns, name string, opt deleteOptions) (obj, erro
 		}
 		graceful := r.plural == "pods" && strAt(o, "spec", "nodeName") != "" && !(opt.grace != nil && *opt.grace == 0)
 		marked := at(o, "metadata", "deletionTimestamp") != nil
-		if opt.orphan {
+		if opt.propagation == "Foreground" && !marked && (r.group == "apps" || r.kind == "Job") && len(a.dependents(o)) > 0 {
+			put(o, append(listAt(o, "metadata", "finalizers"), foregroundFinalizer), "metadata", "finalizers")
+		}
+		if opt.propagation == "Orphan" {
 			if err := a.orphanDependents(o); err != nil {
 				return nil, err
 			}

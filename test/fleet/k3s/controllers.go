@@ -254,6 +254,7 @@ func (n *raftNode) removeByName(name string) error {
 
 // garbage deletes what belonged to owners that are gone.
 func (c *controllers) garbage() {
+	c.foregroundDeletions()
 	for _, plural := range []string{"replicasets", "pods"} {
 		r := builtin(plural)
 		items, _ := c.api.list(r, "")
@@ -269,6 +270,27 @@ func (c *controllers) garbage() {
 			real, err := c.api.get(or, nsOf(o), strAt(owner, "name"))
 			if isCode(err, 404) || err == nil && uidOf(real) != strAt(owner, "uid") {
 				c.api.delete(r, nsOf(o), nameOf(o), deleteOptions{})
+			}
+		}
+	}
+}
+
+// foregroundDeletions ends the dependents of owners that wait for that, and then these.
+func (c *controllers) foregroundDeletions() {
+	for _, plural := range []string{"replicasets", "deployments", "statefulsets", "daemonsets", "jobs"} {
+		r := builtin(plural)
+		owners, _ := c.api.list(r, "")
+		for _, o := range owners {
+			if !hasFinalizer(o, foregroundFinalizer) {
+				continue
+			}
+			left := c.api.dependents(o)
+			for _, d := range left {
+				c.api.delete(c.api.resourceOf(d), nsOf(d), nameOf(d), deleteOptions{propagation: "Foreground"})
+			}
+			if len(left) == 0 {
+				put(o, without(listAt(o, "metadata", "finalizers"), foregroundFinalizer), "metadata", "finalizers")
+				c.api.update(r, nsOf(o), nameOf(o), o, false)
 			}
 		}
 	}

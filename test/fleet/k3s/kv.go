@@ -21,6 +21,7 @@ type record struct {
 type change struct {
 	record
 	Prev    json.RawMessage // the value before, nil for a new key
+	PrevMod int64
 	Deleted bool
 }
 
@@ -105,7 +106,7 @@ func (r *replica) setLocked(key string, value json.RawMessage, rev int64) {
 	if !ok && value == nil {
 		return
 	}
-	c := change{record: record{Key: key, Value: value, Create: old.Create, Mod: rev}, Prev: old.Value, Deleted: value == nil}
+	c := change{record: record{Key: key, Value: value, Create: old.Create, Mod: rev}, Prev: old.Value, PrevMod: old.Mod, Deleted: value == nil}
 	if !ok {
 		c.Create = rev
 	}
@@ -139,14 +140,34 @@ func (r *replica) get(key string) (record, bool) {
 func (r *replica) list(prefix string) ([]record, int64) {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
+	return r.listLocked(prefix, r.rev), r.rev
+}
+
+// listAt gives the keys as they were at a revision, while the history reaches back to it.
+func (r *replica) listAt(prefix string, rev int64) ([]record, error) {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	if rev < r.floor {
+		return nil, errCompact
+	}
+	return r.listLocked(prefix, rev), nil
+}
+
+func (r *replica) listLocked(prefix string, rev int64) []record {
 	var out []record
 	for k, rec := range r.keys {
-		if strings.HasPrefix(k, prefix) {
+		if rec.Mod <= rev && strings.HasPrefix(k, prefix) {
 			out = append(out, rec)
 		}
 	}
+	// Of the later changes of a key, only the first replaced a value from before the revision.
+	for i := len(r.history) - 1; i >= 0 && r.history[i].Mod > rev; i-- {
+		if c := r.history[i]; c.Prev != nil && c.PrevMod <= rev && strings.HasPrefix(c.Key, prefix) {
+			out = append(out, record{c.Key, c.Prev, c.Create, c.PrevMod})
+		}
+	}
 	sort.Slice(out, func(i, j int) bool { return out[i].Key < out[j].Key })
-	return out, r.rev
+	return out
 }
 
 func (r *replica) activity() int64 {

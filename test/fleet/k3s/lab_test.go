@@ -152,7 +152,7 @@ func TestThreeServers(t *testing.T) {
 	l.stop(1, syscall.SIGKILL)
 	l.stop(2, syscall.SIGKILL)
 	l.within(10*time.Second, "n3 not ready", func() bool { return !l.ready(3) })
-	if out, err := l.kubectl(3, "create namespace lost"); err == nil {
+	if out, err := l.kubectl(3, "label namespace default quorum=lost"); err == nil {
 		t.Errorf("written without a quorum: %s", out)
 	}
 	l.start(2, join)
@@ -186,6 +186,37 @@ func TestThreeServers(t *testing.T) {
 	l.stop(3, syscall.SIGTERM)
 	l.start(3, join)
 	l.within(20*time.Second, "n3 is a voter again", func() bool { return l.voter(1, 3) })
+}
+
+// TestWatchThroughBalancers: HTTP/2 at the addresses of the kubeconfigs, and the end of a server.
+func TestWatchThroughBalancers(t *testing.T) {
+	l := newLab(t, 3)
+	l.start(1, "server --token secret --cluster-init")
+	l.within(15*time.Second, "n1 ready", func() bool { return l.ready(1) })
+	l.start(2, "server --token secret --server https://10.99.1.1:6443 --disable-apiserver")
+	l.start(3, "agent --token secret --server https://10.99.1.1:6443")
+	l.within(30*time.Second, "n2 reaches the API", func() bool { return l.voter(2, 2) })
+	agent := l.root(3) + "/var/lib/rancher/k3s/agent/"
+	l.within(15*time.Second, "n3 has its certificate", func() bool { return exists(agent + "kubelet.kubeconfig") })
+	ended := make(chan error, 3)
+	for i, port := range map[int]int{1: 6443, 2: 6444, 3: 6444} {
+		curl := exec.Command("ip", "netns", "exec", l.ns(i), "curl", "-siN", "--noproxy", "*", "--cacert", agent+"server-ca.crt", "--cert", agent+"client-kubelet.crt",
+			"-o", l.log(i)+".watch", fmt.Sprintf("https://127.0.0.1:%d/api/v1/namespaces?watch=1", port))
+		go func() { ended <- curl.Run() }()
+	}
+	allSee := func(text string) {
+		for i := 1; i <= 3; i++ {
+			l.within(10*time.Second, fmt.Sprintf("n%d sees %s", i, text), func() bool { return strings.Contains(readTrim(l.log(i)+".watch"), text) })
+		}
+	}
+	allSee("HTTP/2 200")
+	allSee("date: ")
+	if out, err := l.kubectl(2, "label namespace default seen=later"); err != nil {
+		t.Fatal(out)
+	}
+	allSee(`"later"`)
+	l.stop(1, syscall.SIGTERM)
+	l.within(10*time.Second, "the watches end", func() bool { return len(ended) == 3 })
 }
 
 // TestSingleServer: an agent, a drain that a budget blocks, the migration to etcd.

@@ -359,12 +359,20 @@ func (s *server) serviceIP() string {
 	return ip.String()
 }
 
+// apiPort is that of the kubeconfig. Without an API server it is a load balancer's, which leads to the other servers.
+func (s *server) apiPort() int {
+	if s.opt.bool("disable-apiserver") {
+		return s.opt.int("lb-server-port", 6444)
+	}
+	return s.port
+}
+
 func (s *server) writeKubeconfig() error {
 	admin, err := s.pki.read("client-admin")
 	if err != nil {
 		return err
 	}
-	text := kubeconfig(fmt.Sprintf("https://127.0.0.1:%d", s.port), s.pki.cas["server-ca"].certPEM, admin)
+	text := kubeconfig(fmt.Sprintf("https://127.0.0.1:%d", s.apiPort()), s.pki.cas["server-ca"].certPEM, admin)
 	if err := writeFile(filepath.Join(s.dir, "cred", "admin.kubeconfig"), []byte(text), 0o600); err != nil {
 		return err
 	}
@@ -426,6 +434,13 @@ func (s *server) listen() {
 	cfg := &tls.Config{Certificates: []tls.Certificate{chain}, ClientAuth: tls.VerifyClientCertIfGiven, ClientCAs: s.pki.cas["client-ca"].pool(), NextProtos: []string{"h2", "http/1.1"}}
 	srv := &http.Server{Handler: http.HandlerFunc(s.serveHTTP), ErrorLog: quietLog}
 	go srv.Serve(tls.NewListener(ln, cfg))
+	if s.opt.bool("disable-apiserver") {
+		balanced, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(s.apiPort())))
+		if err != nil {
+			fatalf("Error: %v", err)
+		}
+		go forward(balanced, func(ctx context.Context, _, _ string) (net.Conn, error) { return dialFirst(ctx, s.apiServers()) })
+	}
 }
 
 // run brings the server up, then keeps watch over its datastore.

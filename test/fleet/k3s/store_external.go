@@ -15,15 +15,15 @@ import (
 // that only grows, one row per change, read by everyone in the order of its ids.
 // A unique index over (name, prev_revision) lets only one of two writers win.
 type rowStore struct {
-	kind string
-	open func() (sqlConn, error)
-	mu   sync.Mutex // guards conn: one statement at a time
-	conn sqlConn
-	data *replica
-	seen atomic.Int64 // the last id that was read
-	okAt atomic.Int64 // when the database last answered, in unix milliseconds
-	done chan struct{}
-	poke chan struct{}
+	kind    string
+	open    func() (sqlConn, error)
+	mu      sync.Mutex // guards conn: one statement at a time
+	conn    sqlConn
+	data    *replica
+	seen    atomic.Int64 // the last id that was read
+	okAt    atomic.Int64 // when the database last answered, in unix milliseconds
+	done    chan struct{}
+	polling sync.Mutex // two readers at once would apply rows twice, or out of order
 }
 
 // sqlConn is the little that is needed of a database connection.
@@ -105,6 +105,8 @@ func (s *rowStore) with(f func(sqlConn) error) error {
 
 // poll reads the rows that are new.
 func (s *rowStore) poll() error {
+	s.polling.Lock()
+	defer s.polling.Unlock()
 	for {
 		rows, err := s.query(fmt.Sprintf("SELECT id, name, created, deleted, value FROM kine WHERE id > %d ORDER BY id ASC LIMIT 500", s.seen.Load()))
 		if err != nil {

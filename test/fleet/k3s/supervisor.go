@@ -35,7 +35,11 @@ func (s *server) serveHTTP(w http.ResponseWriter, r *http.Request) {
 			writeError(w, &apiError{401, "Unauthorized", "Unauthorized", nil})
 			return
 		}
-		if !s.up.Load() || s.opt.bool("disable-apiserver") && !s.ownKubelet(r) {
+		if s.opt.bool("disable-apiserver") && !(s.up.Load() && s.ownKubelet(r)) {
+			writeError(w, &apiError{503, "ServiceUnavailable", "apiserver disabled", nil})
+			return
+		}
+		if !s.up.Load() {
 			writeError(w, &apiError{503, "ServiceUnavailable", "apiserver not ready", nil})
 			return
 		}
@@ -213,7 +217,10 @@ func (s *server) compareConfig(theirs map[string]string) (different []string) {
 
 // apiServers lists where agents find servers, this one included.
 func (s *server) apiServers() []string {
-	out := []string{fmt.Sprintf("%s:%d", s.ip, s.port)}
+	out := []string{}
+	if !s.opt.bool("disable-apiserver") {
+		out = append(out, fmt.Sprintf("%s:%d", s.ip, s.port))
+	}
 	if !s.up.Load() {
 		return out
 	}
