@@ -1,12 +1,13 @@
 import type { DeclaredProblem } from '../core/declare-error.ts';
 import type { Secret } from '../core/secret.ts';
 import type { ShellScript } from '../core/shell.ts';
+import type { ApiWrites, WriteResult } from '../kubernetes/api-write.ts';
 import type { Answer } from '../ssh/connection.ts';
 import type { DangerKind, DangerSubject } from './danger.ts';
-import type { ControlFact, Fact, FactReader } from './fact.ts';
+import type { AnyFact, ControlFact, Fact, FactReader } from './fact.ts';
 
 /** The closed set of operations on a host. */
-export type Action = Run | Write | Remove | Upload | Wait | Reboot | Save | Collect | Pause;
+export type Action = Run | Request | Write | Remove | Upload | Wait | Reboot | Save | Collect | Pause;
 
 /** Runs a script as the step's user. A non-zero exit fails the step unless `anyExit`. */
 export interface Run {
@@ -48,6 +49,26 @@ export interface Run {
   readonly warningIn?: (answer: Answer) => DeclaredProblem | undefined;
   /** See `plural` of a danger. */
   readonly plural?: string;
+}
+
+/**
+ * Sends writes to Kubernetes' API through a host. After a conflict, such as a failed precondition, the step queries and plans again.
+ * Plans are compared by its subject, so a `resourceVersion` in a write makes none stale.
+ */
+export interface Request extends Pick<Run, 'what' | 'host' | 'subject' | 'deletesData' | 'plural'> {
+  readonly kind: 'request';
+  readonly writes: ApiWrites;
+  /** On the host. Default: that of the admin. */
+  readonly kubeconfig?: string;
+  /** Default: `removes` if a write deletes. */
+  readonly danger?: DangerKind | 'none';
+  /** It only serves another action of its change, so plans that differ in it are equal. */
+  readonly isPreparation?: true;
+}
+
+/** The actions that their step describes in words. */
+export function isDescribed(action: Action): action is Run | Request {
+  return action.kind === 'run' || action.kind === 'request';
 }
 
 /** The exit status of a script with `checksFirst`. EX_TEMPFAIL in sysexits.h. */
@@ -157,12 +178,12 @@ export interface WaitProblem extends DeclaredProblem {
   readonly cause?: unknown;
 }
 
-/** Polls a fact until a condition is met. */
+/** Polls a fact until a condition is met. A fact of the API is also read as soon as one of its objects changes. */
 export interface Wait {
   readonly kind: 'wait';
   /** The awaited condition, as shown while waiting and in the error: `agent1 to be Ready`. */
   readonly what: string;
-  readonly fact: Fact<unknown>;
+  readonly fact: AnyFact<unknown>;
   /** The host to query. Default: the step's host. */
   readonly host?: string;
   /** Returns `true`, or why the condition is not met yet, for the error after the deadline. */
@@ -177,20 +198,24 @@ export interface Wait {
   /** Whether the host itself is waited for. Other waits end when it has been unreachable for two minutes. */
   readonly awaitsHost?: true;
   /** A cheap probe for a costly `fact`: while the probe yields `false`, `fact` is queried only every few seconds. */
-  readonly glance?: Fact<boolean>;
+  readonly glance?: AnyFact<boolean>;
   /** Derives another fact from the last poll, to save a query. For a wait that is the last action of its change. */
-  readonly tells?: { readonly fact: Fact<unknown>; readonly from: (value: unknown) => unknown } | undefined;
+  readonly tells?:
+    | { readonly fact: AnyFact<unknown>; readonly from: (value: unknown) => unknown }
+    | undefined;
   /** Queried when the wait fails, to explain why: the last lines of a journal. */
-  readonly evidence?: Fact<string>;
+  readonly evidence?: AnyFact<string>;
   /**
-   * For a state that does not recover by itself, such as a failed job: returns a script that triggers a retry. Called after each poll
+   * For a state that does not recover by itself, such as a failed job: returns a script or writes that trigger a retry. Called after each poll
    * that does not meet the condition.
    */
-  readonly retry?: (value: unknown) => ShellScript | undefined;
+  readonly retry?: (value: unknown) => ShellScript | ApiWrites | undefined;
   /** The host on which `retry` and `undo` run. Default: the one that is queried. */
   readonly actsOn?: string | undefined;
   /** Receives the output of the script from `retry`. */
   readonly retried?: (answer: Answer) => void;
+  /** Receives the results of the writes from `retry`. */
+  readonly written?: (results: readonly WriteResult[]) => void;
   /** Asked when the wait has ended without an error. */
   readonly warnings?: () => readonly DeclaredProblem[];
   /** For a wait in stages: the deadline starts again whenever this number grows. */
@@ -198,7 +223,7 @@ export interface Wait {
   /** Other work that the condition may depend on. Its reason is shown instead, and the deadline is paused while it makes progress. */
   readonly delay?: DelayWatch | undefined;
   /** Takes back what `retry` has done. It runs if the wait fails or is interrupted. */
-  readonly undo?: ShellScript | undefined;
+  readonly undo?: ShellScript | ApiWrites | undefined;
   /** At the deadline the work continues instead of failing. */
   readonly isOptional?: boolean | undefined;
   /** It only paces what the other actions do anyway, so plans that differ in it are equal. */
@@ -267,17 +292,19 @@ interface Pause {
 }
 
 export function dataDeletedBy(actions: readonly Action[]): readonly string[] {
-  return actions.flatMap((action) => (action.kind === 'run' && action.deletesData) || []);
+  return actions.flatMap((action) => (isDescribed(action) && action.deletesData) || []);
 }
 
 /** Makes a wait whose condition has the type of its fact. */
 export function waitUntil<Value>(
   wait: Omit<Wait, 'kind' | 'fact' | 'holds' | 'hopeless' | 'retry' | 'tells'> & {
-    readonly fact: Fact<Value>;
+    readonly fact: AnyFact<Value>;
     readonly holds: (value: Value) => true | string;
-    readonly retry?: (value: Value) => ShellScript | undefined;
+    readonly retry?: (value: Value) => ShellScript | ApiWrites | undefined;
     readonly hopeless?: (value: Value, first: Value) => string | undefined;
-    readonly tells?: { readonly fact: Fact<unknown>; readonly from: (value: Value) => unknown } | undefined;
+    readonly tells?:
+      | { readonly fact: AnyFact<unknown>; readonly from: (value: Value) => unknown }
+      | undefined;
   },
 ): Wait {
   return { kind: 'wait', ...wait } as Wait;

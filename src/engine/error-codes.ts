@@ -40,6 +40,14 @@ export const commandExited = declareError('COMMAND_FAILED', {
   example: { what: 'restart nginx', status: 1, output: 'Job for nginx.service failed.' },
 });
 
+export const requestFailed = declareError('REQUEST_FAILED', {
+  explanation: "Kubernetes' API refused a change, or did not answer.",
+  message: ({ what, output }: { what: string; output: string }) => `${what} failed${quotedOutput(output)}`,
+  fix: ({ output }, context) =>
+    `${fixAndResume(context)}${output.includes('has not answered') ? ` ${slowHostAdvice}` : ''}`,
+  example: { what: 'label node1', output: 'admission webhook "labels.example.com" denied the request' },
+});
+
 export const targetKeptChanging = declareError('CHANGED_MEANWHILE', {
   explanation:
     'Another process changed a file or an object between the check of fleet and its change, so fleet did not make the change.',

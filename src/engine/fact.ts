@@ -1,6 +1,8 @@
 import type { FleetError } from '../core/errors.ts';
 import { oncePer } from '../core/once-per.ts';
 import { type AskedOfMany, alone, type ShellScript, sh } from '../core/shell.ts';
+import type { ApiFailure } from '../kubernetes/api-failure.ts';
+import type { Api } from '../kubernetes/api-reader.ts';
 import type { Answer } from '../ssh/connection.ts';
 
 /**
@@ -34,12 +36,31 @@ export interface Fact<Value> {
   readonly physicalKey?: (answer: Answer) => string;
 }
 
+/** A read-only query of Kubernetes' API, through a host and with its credentials. */
+export interface ApiFact<Value> extends Pick<Fact<Value>, 'key'> {
+  readonly volatile: NonNullable<Fact<Value>['volatile']>;
+  /** On the host. Default: that of the admin, which only a server has. */
+  readonly kubeconfig?: string;
+  /** @param onHost runs a shell query on the same host, for a fact that needs both */
+  readonly read: (api: Api, onHost: AskOnHost) => Promise<Value>;
+  /** The value if `read` throws because the API refuses or is away. */
+  readonly unavailable: (failure: ApiFailure) => Value;
+}
+
+export type AskOnHost = <Value>(fact: Fact<Value>) => Promise<Value>;
+
+export type AnyFact<Value> = Fact<Value> | ApiFact<Value>;
+
+export function isShellFact<Value>(fact: AnyFact<Value>): fact is Fact<Value> {
+  return 'sh' in fact;
+}
+
 /** Queries hosts outside of a task. The value is `undefined` if the host is unreachable, or the output cannot be parsed. */
 export interface FactReader {
   /** Uses a result that is still valid. */
-  ask<Value>(host: string, fact: Fact<Value>): Promise<Value | undefined>;
+  ask<Value>(host: string, fact: AnyFact<Value>): Promise<Value | undefined>;
   /** Ignores earlier results. */
-  askAgain<Value>(host: string, fact: Fact<Value>): Promise<Value | undefined>;
+  askAgain<Value>(host: string, fact: AnyFact<Value>): Promise<Value | undefined>;
 }
 
 /** A script, and what it prints as long as a fact is unchanged. */
@@ -86,7 +107,7 @@ type Query<Value> = HostQuery<Value> | AttemptedQuery<Value> | EachQuery<Value> 
 
 export interface HostQuery<Value> {
   readonly of: 'host';
-  readonly fact: Fact<Value>;
+  readonly fact: AnyFact<Value>;
   /** Inventory name. Default: the step's host. */
   readonly host?: string;
   /** The step never alters this fact, regardless of its `alters`. For queries that many steps share. */
@@ -98,7 +119,7 @@ export interface HostQuery<Value> {
 /** A query that yields the error instead of failing the step. */
 export interface AttemptedQuery<Value> {
   readonly of: 'attempt';
-  readonly fact: Fact<unknown>;
+  readonly fact: AnyFact<unknown>;
   /** Never set: it only carries the result type. */
   readonly valueType?: (value: Value) => void;
 }
@@ -106,9 +127,9 @@ export interface AttemptedQuery<Value> {
 export interface EachQuery<Value> {
   readonly of: 'each';
   /** The fact for a host, if it varies by host, for example with the data directory. */
-  readonly factFor?: (host: string) => Fact<unknown>;
+  readonly factFor?: (host: string) => AnyFact<unknown>;
   /** The fact for all hosts, or for the first host if `factFor` is set. */
-  readonly fact: Fact<unknown>;
+  readonly fact: AnyFact<unknown>;
   readonly hosts: readonly string[];
   /** As in `HostQuery`. */
   readonly isContext?: true;
@@ -132,7 +153,7 @@ interface Correction<Value> {
 export type Queries<Observed> = { readonly [Name in keyof Observed]: Query<Observed[Name]> };
 
 /** Queries the step's host. */
-export function ask<Value>(fact: Fact<Value>): HostQuery<Value> {
+export function ask<Value>(fact: AnyFact<Value>): HostQuery<Value> {
   return { of: 'host', fact };
 }
 
@@ -140,17 +161,17 @@ export function ask<Value>(fact: Fact<Value>): HostQuery<Value> {
  * Queries the step's host for a step that reads only parts of the fact that neither it nor an earlier change alters, such as the
  * distribution among the host's facts. Such a query never makes the step "known after apply".
  */
-export function askStable<Value>(fact: Fact<Value>): HostQuery<Value> {
+export function askStable<Value>(fact: AnyFact<Value>): HostQuery<Value> {
   return { of: 'host', fact, isContext: true, isStable: true };
 }
 
 /** Queries the step's host, which may be unreachable. Such a host does not fail the run when the initial facts are gathered. */
-export function attempt<Value>(fact: Fact<Value>): AttemptedQuery<Value | FleetError> {
+export function attempt<Value>(fact: AnyFact<Value>): AttemptedQuery<Value | FleetError> {
   return { of: 'attempt', fact };
 }
 
 /** Queries another inventory host. The step fails if that host is unreachable. */
-export function askOn<Value>(host: string, fact: Fact<Value>): HostQuery<Value> {
+export function askOn<Value>(host: string, fact: AnyFact<Value>): HostQuery<Value> {
   return { of: 'host', host, fact };
 }
 
@@ -160,12 +181,12 @@ export function askOn<Value>(host: string, fact: Fact<Value>): HostQuery<Value> 
  */
 export function askEach<Value>(
   hosts: readonly string[],
-  fact: Fact<Value> | ((host: string) => Fact<Value>),
+  fact: AnyFact<Value> | ((host: string) => AnyFact<Value>),
 ): EachQuery<ReadonlyMap<string, Value | undefined>> {
   if (typeof fact !== 'function') return { of: 'each', fact, hosts };
   // At once: hosts share the queries of a step by what `look` has read when it returns.
   const facts = new Map(hosts.map((host) => [host, fact(host)]));
-  const factFor = (host: string): Fact<Value> => facts.get(host) ?? fact(host);
+  const factFor = (host: string): AnyFact<Value> => facts.get(host) ?? fact(host);
   return { of: 'each', fact: hosts[0] === undefined ? unasked : factFor(hosts[0]), factFor, hosts };
 }
 
@@ -176,7 +197,7 @@ const unasked: Fact<undefined> = { key: 'fleet:unasked', sh: sh`true`, parse: ()
 export function factAsked(
   query: HostQuery<unknown> | AttemptedQuery<unknown> | EachQuery<unknown>,
   host: string,
-): Fact<unknown> {
+): AnyFact<unknown> {
   return (query.of === 'each' ? query.factFor?.(host) : undefined) ?? query.fact;
 }
 
@@ -196,7 +217,7 @@ export function askControl<Value>(fact: ControlFact<Value>): ControlQuery<Value>
 /** Queries the control node, and corrects the result with a fact of some hosts. The step gets only the corrected value. */
 export function askCorrected<Value, OfHost>(
   fact: ControlFact<Value>,
-  [hosts, ofHost]: readonly [hosts: readonly string[], fact: Fact<OfHost>],
+  [hosts, ofHost]: readonly [hosts: readonly string[], fact: AnyFact<OfHost>],
   corrected: (value: Value, byHost: ReadonlyMap<string, OfHost | undefined>) => Value,
 ): ControlQuery<Value> {
   const question = { of: 'each', fact: ofHost, hosts, isContext: true } as const;

@@ -1,7 +1,7 @@
 import type { FleetError } from '../core/errors.ts';
 import type { Remove, Run, Wait, Write } from './action.ts';
 import type { Danger } from './danger.ts';
-import type { ControlFact, Fact, FactReader } from './fact.ts';
+import type { AnyFact, ControlFact, FactReader } from './fact.ts';
 import type { Host } from './fleet.ts';
 import type { PossibleEffect } from './node-effect.ts';
 import type { Play } from './play.ts';
@@ -152,7 +152,7 @@ export interface RolloutInput {
   /** Hosts that failed since the play began. */
   readonly failed: readonly string[];
   /** Queries a host, unless the fact is cached. `undefined` if the host is unreachable, or the output cannot be parsed. */
-  ask<Value>(host: string, fact: Fact<Value>): Promise<Value | undefined>;
+  ask<Value>(host: string, fact: AnyFact<Value>): Promise<Value | undefined>;
   control<Value>(fact: ControlFact<Value>): Promise<Value | undefined>;
 }
 
@@ -177,7 +177,7 @@ export interface RolloutRun extends FactReader {
 /** Decides which hosts are next in a play with `strategy: rolling`, from the state of all of them. */
 export interface WaveSource {
   /** The facts that `next` will need, by host, so that they are queried in the same round trip as all others. */
-  look(play: Play): ReadonlyMap<string, readonly Fact<unknown>[]>;
+  look(play: Play): ReadonlyMap<string, readonly AnyFact<unknown>[]>;
   /** @param run absent while the engine only looks for a refusal, before the play's turn */
   next(outlook: RolloutInput, run?: RolloutRun): Promise<Rollout | Stop>;
   /** Called before each play that is not rolling. Not in a plan. */

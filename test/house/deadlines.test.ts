@@ -19,6 +19,7 @@ const unscaledTimers: Readonly<Record<string, string>> = {
   'core/readable.ts': 'a pipe that nobody writes to',
   'core/retry.ts': 'a pause',
   'engine/transfer/upload-pace.ts': 'a pause',
+  'kubernetes/watch.ts': 'an idle watch is kept',
   'queue/job-processes.ts': 'an idle process is kept',
   'ssh/openssh-connection.ts': 'scaled in the target',
   'ssh/password-prompt.ts': 'a pause',

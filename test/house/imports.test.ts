@@ -63,6 +63,7 @@ const folders = [
   'engine/hosts',
   'engine/events',
   'engine',
+  'kubernetes',
   'ssh',
   'core',
 ];
@@ -106,7 +107,7 @@ describe('the folders under src/', () => {
       ...['step', 'phrase', 'impact', 'fact', 'action', 'danger', 'error-codes'],
       ...['event', 'event-parts', 'clusters-event', 'change-summary'],
       ...['fleet', 'written-value', 'play', 'waves', 'diff'],
-      ...['node-effect', 'step-traits'],
+      ...['node-effect', 'step-traits', 'combined-facts'],
     ];
     expect(files.filter((file) => folderOf(file) === 'engine').sort()).toEqual(
       definitions.map((name) => `engine/${name}.ts`).sort(),

@@ -15,12 +15,12 @@ less bc uuidgen xxd hexdump`.split(/\s+/);
 
 /** The files that may run such a program, because they do without it or report that it is missing. */
 const handled: Readonly<Record<string, string>> = {
-  bash: 'reach connect api-vip find-filters test-copy',
+  bash: 'reach connect api-vip find-filters test-copy relay-script',
   curl: 'api-get download-script download-source etcd-requests file-server-script stop-container',
   flock: 'lock-scripts',
   getent: 'reach requirements leftovers user-kubectl find-filters resolve-paths',
   gzip: 'helm-charts installed-charts save-sqlite restore-sqlite snapshot-content',
-  nc: 'connect api-vip',
+  nc: 'connect api-vip relay-script',
   nslookup: 'reach',
   openssl: 'ca-rotation upload-script binary images',
   perl: 'file-server-script',
@@ -45,7 +45,8 @@ const scripts = [...nodeScripts(resolve(root, 'src')).scripts, ...probeScripts(r
 test('the scripts of the operations run no program that a minimal installation lacks', () => {
   const uses = scripts.flatMap(({ text, origins }) =>
     text.split('\n').flatMap((line, index) => {
-      const [, file] = /^(?:k3s|engine|ssh|probes)\/(?:.*\/)?(.+)\.\w+:/.exec(origins[index] ?? '') ?? [];
+      const [, file] =
+        /^(?:k3s|engine|kubernetes|ssh|probes)\/(?:.*\/)?(.+)\.\w+:/.exec(origins[index] ?? '') ?? [];
       if (file === undefined || /^\s*#/.test(line)) return [];
       return [...line.matchAll(command)].map(([, program = '']) => ({ program, file, at: origins[index] }));
     }),

@@ -1,9 +1,7 @@
 import { readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { Fact } from '../../src/engine/fact.ts';
-import { agentNode, apiReady, k3sNodes } from '../../src/k3s/facts/nodes.ts';
-import { binaryPath, defaultDataFolder } from '../../src/k3s/rules/paths.ts';
+import { binaryPath } from '../../src/k3s/rules/paths.ts';
 import { defaultK3sVersion, realReleases } from '../fleet/k3s-artifacts.ts';
 import { variant } from '../fleet/variants.ts';
 import { attach, pod, podHost, volume } from '../k3s/node/pod-host.ts';
@@ -89,40 +87,6 @@ describe('one server and two agents', () => {
     });
   });
 
-  test('the Nodes are read without kubectl and are current; kubectl reads them without curl, and many of them', async () => {
-    const read = async (before = '') => {
-      const stdout = await on(lab, 'server-1', `${before}${k3sNodes.sh.text}`);
-      const listed = k3sNodes.parse({ stdout, stderr: '', code: 0 });
-      // Heartbeats change the other fields.
-      const nodes = 'nodes' in listed ? listed.nodes.map(({ object, reported, ...node }) => node) : [];
-      return { by: stdout.startsWith('{') ? 'curl' : 'kubectl', nodes };
-    };
-    const there = (line: string) => on(lab, 'server-1', `HOME=/run/k3s/test ${binaryPath} kubectl ${line}`);
-    await there('label node agent-1 seen=yes');
-    const direct = await read();
-    expect(direct).toMatchObject({ by: 'curl', nodes: [{ marks: { labels: { seen: 'yes' } } }, {}, {}] });
-    expect(await read('curl() { return 127; }\n')).toEqual({ ...direct, by: 'kubectl' });
-    await there('label node agent-1 seen-');
-    const names = Array.from({ length: 8 }, (_, index) => `more-${index}`);
-    const items = names.map((name) => ({ apiVersion: 'v1', kind: 'Node', metadata: { name } }));
-    await there(`create -f - << 'END'\n${JSON.stringify({ apiVersion: 'v1', kind: 'List', items })}\nEND`);
-    const many = await read();
-    await there(`delete node ${names.join(' ')}`);
-    expect([many.by, many.nodes.length]).toEqual(['kubectl', 11]);
-  });
-
-  test("an agent's Node and the readiness of the API are read with curl, or else with kubectl", async () => {
-    const byEachTool = (host: string, { sh, parse }: Fact<unknown>) =>
-      Promise.all(
-        [sh.text.replaceAll(`${binaryPath} kubectl`, 'false'), `curl() { return 127; }\n${sh.text}`].map(
-          async (script) => parse(await lab.nodes.exec(lab.nodes.node(host), script)),
-        ),
-      );
-    const own = { nodes: [{ name: 'agent-2', ready: true, version: defaultK3sVersion }] };
-    expect(await byEachTool('agent-2', agentNode(defaultDataFolder))).toMatchObject([own, own]);
-    expect(await byEachTool('server-1', apiReady)).toEqual([true, true]);
-  });
-
   test.skipIf(realReleases())(
     'the stand-in answers what fleet asks most exactly as kubectl does',
     async () => {
@@ -136,7 +100,7 @@ describe('one server and two agents', () => {
           `${binaryPath} kubectl get ${what} -o jsonpath='{range .items[*]}item ${fields}{"\\n"}{end}'`,
       );
       const missing = `${binaryPath} kubectl get --raw /apis/longhorn.io/v1beta2/volumes 2>&1; echo "status $?"`;
-      const own = `(${k3sNodes.sh.text}\n) && (${apiReady.sh.text}) && echo && (export HOME=/run/k3s/test; ${lists.join(' && ')}; ${missing})`;
+      const own = `(export HOME=/run/k3s/test; ${lists.join(' && ')}; ${missing})`;
       const ofKubectl = own.replaceAll(`${binaryPath} kubectl`, '/opt/k3s-stand-in/kubectl');
       expect(ofKubectl).not.toBe(own);
       // Without a kubectl the stand-in can only answer by itself. Nodes report every few seconds: what counts is an answer between two equal ones.
@@ -155,7 +119,6 @@ printf '%s\\n--\\n%s' "$answer" "$after"`,
       );
       const [answer, expected] = observed.split('\n--\n');
       expect(answer).toBe(expected);
-      expect(answer?.split('\n').indexOf('ok')).toBe(3);
       expect(answer).toMatch(/^item Deployment 1\t.*coredns \{.*^item Pod .* True$/ms);
     },
   );

@@ -7,6 +7,7 @@ import { commandExited, targetKeptChanging } from '../error-codes.ts';
 export function describeAction(action: Action): string {
   switch (action.kind) {
     case 'run':
+    case 'request':
       return action.host === undefined ? action.what : `${action.what} (on ${action.host})`;
     case 'write':
       return `write ${action.path} (${action.mode} ${action.owner}:${action.group})`;

@@ -1,7 +1,7 @@
 import { FleetError } from '../../core/errors.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import type { Answer } from '../../ssh/connection.ts';
-import type { Action, Run, Upload } from '../action.ts';
+import type { Action, Request, Run, Upload } from '../action.ts';
 import { storeWaitResult, waitUntilHolds } from '../facts/wait.ts';
 import { controlNode } from '../hosts/action-clock.ts';
 import type { Known } from '../hosts/fact-store.ts';
@@ -18,6 +18,7 @@ import { collectFile } from './collect.ts';
 import { fileChanged, promptSkipped } from './error-codes.ts';
 import type { ActingTask, ActionReport, PerformContext } from './perform-context.ts';
 import { rebootHost } from './reboot.ts';
+import { requestError, sendWrites } from './requests.ts';
 import { saveFile } from './save.ts';
 
 /**
@@ -67,7 +68,10 @@ export async function performAlone(
           target,
           signal,
           (reason) => report.waiting(action.what, reason, scaled(action.deadlineMs)),
-          (script) => context.beforeChange(actor).then(() => locks.act(actor, script)),
+          {
+            run: (script) => context.beforeChange(actor).then(() => locks.act(actor, script)),
+            write: (writes) => context.beforeChange(actor).then(() => sendWrites(locks, actor, writes)),
+          },
           task.askInRun,
         ),
       );
@@ -94,6 +98,15 @@ export async function performAlone(
         return onAnswer(await acting(promptedAnswer(action.prompt, report, context)));
       report.waiting('the pause to end', `it lasts ${action.durationMs / 1000} s`, action.durationMs);
       return acting(pause(action.durationMs, signal));
+    case 'request': {
+      const server = sessionOf(action.host);
+      if (locks.hasBegun) await locks.acquire(server);
+      const ended = reportIfSlow(report, action, deadlineMs);
+      const sent = sendWrites(locks, server, action.writes, action.kubeconfig).finally(ended);
+      const error = requestError(action.what, await acting(sent, server.host));
+      if (error !== undefined) throw error;
+      return;
+    }
     case 'run': {
       const runDeadlineMs = action.deadlineMs ?? deadlineMs;
       const other = sessionOf(action.host);
@@ -158,7 +171,7 @@ async function promptedAnswer(
 const slowAfterMs = 5_000;
 
 /** Reports a script as a wait if it has not ended after some seconds. @returns a function to call when the script has ended */
-export function reportIfSlow(report: ActionReport, run: Run, deadlineMs: number): () => void {
+export function reportIfSlow(report: ActionReport, run: Run | Request, deadlineMs: number): () => void {
   const timer = setTimeout(() => report.slow(run.what, scaled(deadlineMs)), slowAfterMs);
   return () => {
     clearTimeout(timer);

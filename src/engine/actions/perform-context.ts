@@ -1,4 +1,4 @@
-import type { Fact, FactReader } from '../fact.ts';
+import type { AnyFact, FactReader } from '../fact.ts';
 import type { ControlFacts } from '../facts/control-facts.ts';
 import type { HostSession } from '../hosts/host-session.ts';
 import type { Locks } from '../locks/locks.ts';
@@ -30,7 +30,7 @@ export interface ActingTask {
   /** With secrets revealed. @throws FleetError if a template in it fails */
   environment(): Readonly<Record<string, string>>;
   /** The facts that its step queries on the host that it acts on. */
-  ownFacts(): readonly Fact<unknown>[];
+  ownFacts(): readonly AnyFact<unknown>[];
   /** The session with another host, as the task's user. */
   sessionOf(host: string): HostSession;
   /** Queries any host of the run, as the task's user. */

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import type { FleetError } from '../../core/errors.ts';
 import type { Answer, Item } from '../../ssh/connection.ts';
-import type { Action, Run } from '../action.ts';
-import type { Fact } from '../fact.ts';
+import { type Action, isDescribed, type Run } from '../action.ts';
+import { type Fact, isShellFact } from '../fact.ts';
 import { type Guard, guardScript } from '../facts/guard.ts';
 import type { Stamp } from '../hosts/action-clock.ts';
 import type { Known } from '../hosts/fact-store.ts';
@@ -111,7 +111,7 @@ class BatchExecution {
     const ended = stop === undefined ? all : all.slice(0, all.indexOf(stop.of) + (stop.error ? 1 : 0));
     // An action on another host says nothing about the disks of this one.
     const isLocal = stop?.of.pending.change.actions.every(
-      (action) => action.kind !== 'run' || isScripted(action),
+      (action) => !isDescribed(action) || isScripted(action),
     );
     const error =
       stop?.error && isLocal ? await withShortage(stop.error, this.performContext.session) : stop?.error;
@@ -123,10 +123,13 @@ class BatchExecution {
     }));
   }
 
-  /** The facts that must be queried after a change, to see that it has converged. */
+  /** The facts that must be queried after a change, to see that it has converged. Those of the API are read afterwards. */
   #unverified({ pending: { task, change }, observed }: ChangeInProgress): readonly Fact<unknown>[] {
     if (change.imperative === true) return [];
-    return task.ownFacts().filter(({ key }) => !observed.has(key));
+    return task
+      .ownFacts()
+      .filter(isShellFact)
+      .filter(({ key }) => !observed.has(key));
   }
 
   /** Adds the queries after one change and the guard before the next. A fact that both need runs once, in the guard. */

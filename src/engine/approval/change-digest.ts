@@ -32,7 +32,7 @@ export function changeDigests(
   { actions, diff = [], replaces }: AnyChange,
 ): ChangeDigests | undefined {
   const onHost = actions.filter((action) =>
-    action.kind === 'wait'
+    action.kind === 'wait' || action.kind === 'request'
       ? action.isPreparation !== true
       : action.kind !== 'save' && action.kind !== 'collect',
   );
@@ -85,8 +85,10 @@ function partsOf(value: unknown): readonly string[] {
 
 function fieldsOf(action: Action): unknown {
   switch (action.kind) {
+    // Saved plans have `run` for both.
     case 'run':
-      return [action.kind, action.subject ?? action.what, action.host];
+    case 'request':
+      return ['run', action.subject ?? action.what, action.host];
     case 'write':
       return [action.kind, action.path, action.mode, action.owner, action.group];
     case 'remove':

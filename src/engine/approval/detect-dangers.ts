@@ -1,5 +1,5 @@
 import { Secret } from '../../core/secret.ts';
-import type { Action } from '../action.ts';
+import { type Action, isDescribed } from '../action.ts';
 import { describeAction } from '../actions/action-text.ts';
 import { type Danger, type DangerKind, type DangerSubject, dangerSubject } from '../danger.ts';
 import type { AnyChange } from '../step.ts';
@@ -13,7 +13,7 @@ export function dangersOf({
     const kind = dangerOf(action);
     if (kind === 'none') return [];
     const subject = subjectOf(action);
-    if (action.kind !== 'run') return [{ kind, subject, what: describeAction(action) }];
+    if (!isDescribed(action)) return [{ kind, subject, what: describeAction(action) }];
     const { what, plural, host } = action;
     return [{ kind, subject, what, plural, cluster: host === undefined ? undefined : true }];
   });
@@ -26,7 +26,7 @@ export function dangersOf({
 export function isAllDanger({ actions, dangers = [] }: Pick<AnyChange, 'dangers' | 'actions'>): boolean {
   const isNamed = (action: Action, { subject, what }: Danger): boolean =>
     subject === undefined
-      ? action.kind === 'run' && action.what === what
+      ? isDescribed(action) && action.what === what
       : JSON.stringify(subject) === JSON.stringify(subjectOf(action));
   return actions.every(
     (action) => dangerOf(action) !== 'none' || dangers.some((one) => isNamed(action, one)),
@@ -37,14 +37,17 @@ function subjectOf(action: Action): DangerSubject | undefined {
   if (action.kind === 'reboot') return dangerSubject('reboot');
   if (action.kind === 'remove')
     return dangerSubject(action.recursive === true ? 'tree' : 'path', action.path);
-  return action.kind === 'run' ? action.subject : undefined;
+  return isDescribed(action) ? action.subject : undefined;
 }
 
 function dangerOf(action: Action): DangerKind | 'none' {
   if (action.kind === 'reboot') return 'interrupts';
   if (action.kind === 'remove') return action.danger ?? 'removes';
   if (action.kind === 'run') return action.danger ?? dangerOfScript(action.script.text);
-  return 'none';
+  if (action.kind !== 'request') return 'none';
+  return (
+    action.danger ?? (action.writes.flat().some(({ method }) => method === 'DELETE') ? 'removes' : 'none')
+  );
 }
 
 const removal =

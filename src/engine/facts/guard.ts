@@ -3,7 +3,7 @@ import { groupBy } from '../../core/grouping.ts';
 import { lines, quote, raw, type ShellScript, sh } from '../../core/shell.ts';
 import type { Answer } from '../../ssh/connection.ts';
 import { changedMeanwhile } from '../action.ts';
-import { type Fact, kindOf, type Recheck } from '../fact.ts';
+import { type AnyFact, type Fact, isShellFact, kindOf, type Recheck } from '../fact.ts';
 import type { Known } from '../hosts/fact-store.ts';
 
 /** A fact that a change was decided on, which the host checks again just before it makes the change. */
@@ -17,8 +17,8 @@ export interface Guard {
 const longestExpected = 65_536;
 
 /** `undefined` for a fact that cannot be compared on the host. */
-export function guardOf(fact: Fact<unknown>, known: Known | undefined): Guard | undefined {
-  if (known?.answer === undefined || fact.volatile !== undefined) return undefined;
+export function guardOf(fact: AnyFact<unknown>, known: Known | undefined): Guard | undefined {
+  if (known?.answer === undefined || fact.volatile !== undefined || !isShellFact(fact)) return undefined;
   const recheck = fact.recheck?.(known.answer) ?? sameOutput(known.answer);
   const expected = recheck.expected.join('');
   // A shell variable cannot hold NUL, and U+FFFD replaces bytes that were not UTF-8.

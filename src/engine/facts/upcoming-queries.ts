@@ -1,11 +1,11 @@
 import { isTurnDue, turnEventLoop } from '../../core/event-loop.ts';
-import type { Fact } from '../fact.ts';
+import { type AnyFact, type Fact, isShellFact } from '../fact.ts';
 import type { HostSession } from '../hosts/host-session.ts';
 
 /** A later task of a host, or one item of its loop, as far as the present variables determine it. */
 export interface ForeseenTask {
   readonly session: HostSession;
-  readonly facts: readonly Fact<unknown>[];
+  readonly facts: readonly AnyFact<unknown>[];
   /** Whether it would act on the last known facts. */
   readonly wouldAct: () => Promise<boolean>;
 }
@@ -54,7 +54,8 @@ export class UpcomingQueries {
         const ofSession = queries.get(task.session) ?? new Map<string, Fact<unknown>>();
         queries.set(task.session, ofSession);
         // A volatile fact would be outdated by the next action on any host.
-        for (const fact of task.facts) if (fact.volatile === undefined) ofSession.set(fact.key, fact);
+        for (const fact of task.facts.filter(isShellFact))
+          if (fact.volatile === undefined) ofSession.set(fact.key, fact);
         if (await task.wouldAct()) return true;
       }
       return false;

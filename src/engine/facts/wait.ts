@@ -1,26 +1,34 @@
 import { awakeMs } from '../../core/awake-clock.ts';
 import { amended, runAgain } from '../../core/declare-error.ts';
+import { deferred } from '../../core/deferred.ts';
 import { FleetError } from '../../core/errors.ts';
-import type { ShellScript } from '../../core/shell.ts';
+import { ShellScript } from '../../core/shell.ts';
 import { scaled, slowHostAdvice } from '../../core/timeout-factor.ts';
+import type { Watcher } from '../../kubernetes/api-reader.ts';
+import type { ApiWrites, WriteResult } from '../../kubernetes/api-write.ts';
 import type { Answer } from '../../ssh/connection.ts';
 import type { Wait, WaitProblem } from '../action.ts';
 import { type FailedWait, waitHopeless, waitTimedOut } from '../error-codes.ts';
-import type { Fact, FactReader } from '../fact.ts';
+import type { AnyFact, FactReader } from '../fact.ts';
 import type { Known } from '../hosts/fact-store.ts';
 import { isUnreachable } from '../hosts/host-error.ts';
 import type { HostSession } from '../hosts/host-session.ts';
-import { pause } from '../hosts/interruption.ts';
+import { interrupted, pause } from '../hosts/interruption.ts';
 
 const defaultEveryMs = 500;
 const probeEveryMs = 200;
 /** The longest time that a wait polls only its `glance`, without querying its main fact. */
 const maxProbingMs = 3000;
+/** The least pause after a poll, however often the watched objects change. */
+const leastPauseMs = 100;
 /** How long a host may be unreachable: longer than a network glitch or a quick reboot, and far shorter than most deadlines. */
 const maxUnreachableMs = 120_000;
 
 /** Runs the `retry` or the `undo` of a wait, which change the host like any action. */
-export type ActInWait = (script: ShellScript) => Promise<Answer>;
+export interface ActInWait {
+  run(script: ShellScript): Promise<Answer>;
+  write?(writes: ApiWrites): Promise<readonly WriteResult[]>;
+}
 
 /**
  * Polls a fact until its condition is met, and returns the last result. An unreachable host is retried for two minutes, because it may be
@@ -42,9 +50,19 @@ export async function waitUntilHolds(
     return await pollUntilHolds(wait, session, signal, onReason, act, ask);
   } catch (error) {
     // The wait's own error is the more useful one.
-    if (wait.undo !== undefined) await act?.(wait.undo).catch(() => {});
+    if (wait.undo !== undefined) await carryOut(wait.undo, act).catch(() => {});
     throw error;
   }
+}
+
+async function carryOut(
+  work: ShellScript | ApiWrites,
+  act: ActInWait | undefined,
+  { retried, written }: Pick<Wait, 'retried' | 'written'> = {},
+): Promise<void> {
+  if (act === undefined) return;
+  if (work instanceof ShellScript) await act.run(work).then(retried);
+  else await act.write?.(work).then(written);
 }
 
 async function pollUntilHolds(
@@ -63,6 +81,11 @@ async function pollUntilHolds(
   let reachedAt = startedAt;
   let polledAt = startedAt;
   let positiveProbes = 0;
+  let sinceMs = performance.now();
+  let change = deferred<true>();
+  const onChange = (): void => change.resolve(true);
+  let delayAskedAt: number | undefined;
+  let isWoken = false;
   for (;;) {
     if (
       wait.glance !== undefined &&
@@ -70,8 +93,16 @@ async function pollUntilHolds(
     )
       positiveProbes += 1;
     const askedAt = awakeMs();
+    change = deferred<true>();
+    // A change of the watched objects is no reason to ask other hosts sooner.
+    const asksDelay = !isWoken || askedAt - (delayAskedAt ?? 0) >= defaultEveryMs;
+    if (asksDelay) delayAskedAt = askedAt;
     // Together, so that queries of the same host share the round trip.
-    const [known] = await Promise.all([poll(wait.fact, session), ask && wait.delay?.update(ask)]);
+    const [known] = await Promise.all([
+      poll(wait.fact, session, { sinceMs, onChange }),
+      ask && asksDelay && wait.delay?.update(ask),
+    ]);
+    const answerMs = awakeMs() - askedAt;
     const verdict =
       known === undefined ? 'no answer' : 'error' in known ? known.error.message : wait.holds(known.value);
     if (verdict === true) return known;
@@ -97,23 +128,45 @@ async function pollUntilHolds(
     if (reason !== lastReason) onReason(reason);
     lastReason = reason;
     const again = known !== undefined && 'value' in known ? wait.retry?.(known.value) : undefined;
-    const answer = again === undefined ? undefined : await act?.(again);
-    if (answer !== undefined) wait.retried?.(answer);
+    if (again !== undefined) {
+      await carryOut(again, act, wait);
+      sinceMs = performance.now();
+    }
     // After the first positive probe the condition is usually met a moment later, so poll again at once.
     if (positiveProbes === 1 && wait.everyMs === undefined && !signal.aborted) continue;
     const everyMs =
       wait.nextPollInMs?.() ??
       wait.everyMs ??
       pauseAfter(awakeMs() - askedAt, askedAt - startedAt, wait.glance);
-    await pause(Math.min(everyMs, Math.max(0, deadline - awakeMs())), signal);
+    const pauseMs = Math.min(everyMs, Math.max(0, deadline - awakeMs()));
+    isWoken = await pauseUntil(change.promise, Math.max(leastPauseMs, answerMs), pauseMs, signal);
   }
+}
+
+/** @returns whether the change has ended the pause */
+async function pauseUntil(
+  change: Promise<true>,
+  leastMs: number,
+  mostMs: number,
+  signal: AbortSignal,
+): Promise<boolean> {
+  await pause(Math.min(leastMs, mostMs), signal);
+  if (mostMs <= leastMs) return false;
+  const woken = new AbortController();
+  const wake = (): void => woken.abort();
+  signal.addEventListener('abort', wake);
+  void change.then(wake);
+  await pause(mostMs - leastMs, woken.signal).catch(() => {});
+  signal.removeEventListener('abort', wake);
+  if (signal.aborted) throw interrupted();
+  return woken.signal.aborted;
 }
 
 /**
  * A busy host is polled less often, so that polling does not delay the awaited work. The interval also grows during a long wait. With a
  * `glance` to filter out needless queries, polls may be frequent: a query that takes under a second puts little load on the host.
  */
-function pauseAfter(answerMs: number, waitedMs: number, glance: Fact<boolean> | undefined): number {
+function pauseAfter(answerMs: number, waitedMs: number, glance: AnyFact<boolean> | undefined): number {
   if (glance !== undefined && answerMs < 1000) return probePause(waitedMs);
   return Math.max(defaultEveryMs, Math.min(2000, Math.max(answerMs, waitedMs / 20)));
 }
@@ -122,15 +175,19 @@ function probePause(waitedMs: number): number {
   return Math.max(probeEveryMs, Math.min(1000, waitedMs / 50));
 }
 
-async function poll(fact: Fact<unknown>, session: HostSession): Promise<Known | undefined> {
+async function poll(
+  fact: AnyFact<unknown>,
+  session: HostSession,
+  watcher?: Watcher,
+): Promise<Known | undefined> {
   session.facts.forget([fact.key]);
   session.tryAgain();
-  return (await session.ask([fact])).get(fact.key);
+  return (await session.ask([fact], session.host, watcher)).get(fact.key);
 }
 
 /** Returns `true` when the probe suggests that the condition is met, and `false` after some seconds without such a sign. */
 async function awaitProbe(
-  glance: Fact<boolean>,
+  glance: AnyFact<boolean>,
   session: HostSession,
   signal: AbortSignal,
   { startedAt, deadline }: { readonly startedAt: number; readonly deadline: number },

@@ -1,10 +1,12 @@
 import pLimit, { type LimitFunction } from 'p-limit';
 import { FleetError } from '../../core/errors.ts';
 import { groupBy } from '../../core/grouping.ts';
+import { kept } from '../../core/once-per.ts';
 import { retry } from '../../core/retry.ts';
 import type { ShellScript } from '../../core/shell.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import { scaled } from '../../core/timeout-factor.ts';
+import type { Watcher } from '../../kubernetes/api-reader.ts';
 import type {
   Answer,
   BatchOptions,
@@ -14,11 +16,13 @@ import type {
   RunOptions,
   Shell,
 } from '../../ssh/connection.ts';
-import { type Fact, kindOf } from '../fact.ts';
+import { readFact } from '../combined-facts.ts';
+import { type AnyFact, type ApiFact, type AskOnHost, type Fact, isShellFact, kindOf } from '../fact.ts';
 import type { ActionClock, Stamp } from './action-clock.ts';
 import { factMissing, factUnparsable } from './error-codes.ts';
 import { FactStore, type Known } from './fact-store.ts';
 import { asHostError } from './host-error.ts';
+import { NodeApi } from './node-api.ts';
 
 const queryDeadlineMs = 120_000;
 
@@ -44,12 +48,15 @@ export class HostSession {
   readonly clock: ActionClock;
   /** Lets one batch of actions run at a time: tasks of several hosts may be delegated to this one. */
   readonly inTurn: LimitFunction = pLimit(1);
+  readonly api: NodeApi = new NodeApi((script, options) => this.runBeside(script, options));
   /** Batches sent after connecting. */
   roundTrips = 0;
   #connection: Promise<Connection> | undefined;
   #shell: Promise<Shell> | undefined;
   #runningBatches = 0;
   #next: NextRoundTrip | undefined;
+  /** The facts of the API that are being read, by their key and the time of the clock. */
+  readonly #readings = new Map<string, Promise<Known>>();
   #lastRoundTrip: Promise<unknown> = Promise.resolve();
   /** For waits: lets the next query connect to a host that could not be reached before. */
   readonly tryAgain: () => void;
@@ -78,21 +85,54 @@ export class HostSession {
    * Returns facts by key, and queries the missing ones in one round trip. Callers must use the returned values, not the store: an action
    * on another host may outdate them at any moment. After a lost connection the queries are retried once.
    * @param reader the host whose task needs them
+   * @param watcher the wait that asks
    */
-  async ask(facts: readonly Fact<unknown>[], reader = this.host): Promise<ReadonlyMap<string, Known>> {
+  async ask(
+    facts: readonly AnyFact<unknown>[],
+    reader = this.host,
+    watcher?: Watcher,
+  ): Promise<ReadonlyMap<string, Known>> {
     const answers = new Map<string, Known>();
     const missing: Fact<unknown>[] = [];
+    const readings: Promise<unknown>[] = [];
     for (const fact of facts) {
       const known = this.facts.get(fact.key, reader);
-      if (known === undefined) missing.push(fact);
-      else answers.set(fact.key, known);
+      if (known !== undefined) answers.set(fact.key, known);
+      else if (isShellFact(fact)) missing.push(fact);
+      else readings.push(this.#sharedReading(fact, watcher).then((read) => answers.set(fact.key, read)));
     }
-    if (missing.length === 0) return answers;
-    this.#next ??= this.#scheduleRoundTrip();
-    for (const fact of missing) if (!this.#next.facts.has(fact.key)) this.#next.facts.set(fact.key, fact);
-    const known = await this.#next.known;
-    for (const { key } of missing) answers.set(key, known.get(key) as Known);
+    if (missing.length > 0) {
+      this.#next ??= this.#scheduleRoundTrip();
+      for (const fact of missing) if (!this.#next.facts.has(fact.key)) this.#next.facts.set(fact.key, fact);
+      const known = await this.#next.known;
+      for (const { key } of missing) answers.set(key, known.get(key) as Known);
+    }
+    if (readings.length > 0) await Promise.all(readings);
     return answers;
+  }
+
+  /** Tasks share a reading that has begun after the last action. Waits share their watches instead. */
+  #sharedReading(fact: ApiFact<unknown>, watcher: Watcher | undefined): Promise<Known> {
+    if (watcher !== undefined || this.options.oneByOne) return this.#read(fact, watcher);
+    const key = `${this.clock.now} ${fact.key}`;
+    return kept(this.#readings, key, () => this.#read(fact).finally(() => this.#readings.delete(key)));
+  }
+
+  async #read(fact: ApiFact<unknown>, watcher?: Watcher): Promise<Known> {
+    const stamp = this.clock.stamp();
+    const onHost: AskOnHost = async (part) => {
+      if (watcher !== undefined) this.facts.forget([part.key]);
+      const known = (await this.ask([part])).get(part.key) as Known;
+      if ('error' in known) throw known.error;
+      return known.value as ReturnType<typeof part.parse>;
+    };
+    const api = this.api.forReads(fact.kubeconfig, watcher);
+    const known = await this.#withReconnect(() => readFact(fact, api, onHost)).then(
+      (value): Known => ({ value }),
+      (thrown): Known => ({ error: this.#errorOf(fact, thrown) }),
+    );
+    this.facts.set('error' in known ? { key: fact.key, volatile: true } : fact, known, stamp);
+    return known;
   }
 
   #scheduleRoundTrip(): NextRoundTrip {
@@ -159,16 +199,14 @@ export class HostSession {
     try {
       return { value: fact.parse(answer), answer };
     } catch (thrown) {
-      if (thrown instanceof FleetError) return { error: thrown.within({ host: this.host }), answer };
-      const reason = whyFailed(thrown);
-      return {
-        error: new FleetError({
-          ...factUnparsable({ host: this.host, key: fact.key, reason }),
-          host: this.host,
-        }),
-        answer,
-      };
+      return { error: this.#errorOf(fact, thrown), answer };
     }
+  }
+
+  #errorOf({ key }: AnyFact<unknown>, thrown: unknown): FleetError {
+    const { host } = this;
+    if (thrown instanceof FleetError) return thrown.within({ host });
+    return new FleetError({ ...factUnparsable({ host, key, reason: whyFailed(thrown) }), host });
   }
 
   #noResultError(key: string): FleetError {

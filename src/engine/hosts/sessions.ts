@@ -118,6 +118,7 @@ export class Sessions {
   }
 
   async close(): Promise<void> {
+    for (const ofHost of this.#sessions.values()) for (const { api } of ofHost.values()) api.close();
     await Promise.allSettled([...this.#connections.values()].map(async (opening) => (await opening).close()));
   }
 }

@@ -30,13 +30,15 @@ export interface Fence {
   readonly check: ShellScript;
   /** An action behind the check, which the next run can find while it runs. */
   around(action: ShellScript, handover: Handover): ShellScript;
+  /** For a script that goes on acting as long as it gets input: it is also ended with the lease, or by a takeover. */
+  during(script: ShellScript, name: string): ShellScript;
 }
 
 /** Sends a script behind the fence of its host, and sends it again if the host has refused a run that still holds its locks. */
 export type SendFenced = (send: (fence: Fence) => Promise<Answer>) => Promise<Answer>;
 
 /** For a host that the run has not locked. */
-export const noFence: Fence = { check: raw(':'), around: (action) => action };
+export const noFence: Fence = { check: raw(':'), around: (action) => action, during: (script) => script };
 
 /** EX_NOPERM in sysexits.h. Any command may exit with it, so the last line of stderr counts too. */
 const refusedExit = 77;
@@ -66,5 +68,7 @@ export function fenceOf(owner: string): Fence {
     const file = fileOf(createHash('sha256').update(handover.restartsAs).digest('hex').slice(0, 16));
     return lines(sh`[ ! -e ${file} ] || ${endOverdueScript(file)}`, registerScript(file, 0), check, action);
   };
-  return { check, around };
+  // The next run can take the lock only a third of the lease later, which is at least a second.
+  const watchdog = sh`( (while kill -0 $$; do ${check}; sleep 0.2 || sleep 1; done) || kill $$ ) < /dev/null > /dev/null 2>&1 &`;
+  return { check, around, during: (script, name) => around(lines(watchdog, script), { restartsAs: name }) };
 }

@@ -256,7 +256,9 @@ export class Locks {
   async #releaseAll(): Promise<void> {
     const locks = [...this.#touched.values()];
     this.#touched.clear();
-    const standings = await Promise.all(locks.map((lock) => lock.release(this.#hasActed)));
+    const standings = await Promise.all(
+      locks.map((lock) => lock.session.api.closeWrites().then(() => lock.release(this.#hasActed))),
+    );
     if (!this.#hasActed) return;
     // A run that has not got past that leader has changed nothing yet.
     const hadLeader = locks.some(({ isLeader }, index) => isLeader && standings[index]?.kind === 'held');

@@ -25,7 +25,7 @@ export async function takeOverWork(
   session: HostSession,
   found: LockState,
   { runId, emit, signal }: LockingRun,
-  act: ActInWait,
+  act: ActInWait['run'],
 ): Promise<void> {
   emit({ kind: 'warning', ...unfinishedJob({ processes: processesOf(found) }), host: session.host });
   const endOverdue = endOthersScript(runId);
@@ -39,7 +39,7 @@ export async function takeOverWork(
     retry: ({ actions }) => (actions.length === 0 ? undefined : endOverdue),
     deadlineMs: 900_000,
   });
-  await waitUntilHolds(wait, session, signal, () => {}, act);
+  await waitUntilHolds(wait, session, signal, () => {}, { run: act });
   await act(removeFinishedJobs);
 }
 

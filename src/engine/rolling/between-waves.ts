@@ -4,7 +4,7 @@ import type { Answer } from '../../ssh/connection.ts';
 import type { Remove, Run, Wait, Write } from '../action.ts';
 import { scriptOf } from '../actions/action-script.ts';
 import { commandFailed } from '../actions/action-text.ts';
-import type { Fact } from '../fact.ts';
+import type { AnyFact } from '../fact.ts';
 import { storeWaitResult, waitUntilHolds } from '../facts/wait.ts';
 import { valueIn } from '../hosts/fact-store.ts';
 import { asHostError, isUnreachable } from '../hosts/host-error.ts';
@@ -50,12 +50,12 @@ export class BetweenWaves implements RolloutRun {
     this.warned.add(key);
   }
 
-  async ask<Value>(host: string, fact: Fact<Value>): Promise<Value | undefined> {
+  async ask<Value>(host: string, fact: AnyFact<Value>): Promise<Value | undefined> {
     if (this.#whyUnreachable(host) !== undefined) return undefined;
     return valueIn((await this.context.sessionOf(host, asRoot).ask([fact])).get(fact.key));
   }
 
-  askAgain<Value>(host: string, fact: Fact<Value>): Promise<Value | undefined> {
+  askAgain<Value>(host: string, fact: AnyFact<Value>): Promise<Value | undefined> {
     this.context.sessionOf(host, asRoot).facts.forget([fact.key]);
     return this.ask(host, fact);
   }

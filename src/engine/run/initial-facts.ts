@@ -1,5 +1,5 @@
 import { amended } from '../../core/declare-error.ts';
-import type { Fact } from '../fact.ts';
+import type { AnyFact, Fact } from '../fact.ts';
 import { valueIn } from '../hosts/fact-store.ts';
 import { asHostError } from '../hosts/host-error.ts';
 import type { HostSession } from '../hosts/host-session.ts';
@@ -81,7 +81,7 @@ export class InitialFacts {
     const connecting = new Map([...worked].map((name) => [name, this.sessions.connect(name)]));
     for (const connection of connecting.values()) connection.catch(() => {});
     let queries = 0;
-    const recordsOf = (session: HostSession): readonly Fact<unknown>[] =>
+    const recordsOf = (session: HostSession): readonly AnyFact<unknown>[] =>
       recorder?.hosts.includes(session.host) && session === this.sessions.of(session.host, asRoot)
         ? recorder.factsOf(session.host)
         : [];
@@ -89,7 +89,7 @@ export class InitialFacts {
     const prefetched = <Query>(facts: readonly Query[]): readonly Query[] => (context.oneByOne ? [] : facts);
     const ask = async (
       session: HostSession,
-      facts: readonly Fact<unknown>[],
+      facts: readonly AnyFact<unknown>[],
       isAwaited: boolean,
     ): Promise<void> => {
       // A plan runs this query too, because an apply right after it reuses the results. It goes first: if no job is running by then, all

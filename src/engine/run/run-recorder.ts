@@ -1,6 +1,6 @@
 import type { FleetError } from '../../core/errors.ts';
 import type { EventOf } from '../event.ts';
-import type { Fact } from '../fact.ts';
+import type { AnyFact } from '../fact.ts';
 import type { RolloutRun } from '../waves.ts';
 
 /** Keeps a record of the runs that change anything. It may refuse a run because of what the record says. */
@@ -8,7 +8,7 @@ export interface RunRecorder {
   /** The hosts that keep the record. */
   readonly hosts: readonly string[];
   /** Queried on each of them, as root, in its first round trip. */
-  factsOf(host: string): readonly Fact<unknown>[];
+  factsOf(host: string): readonly AnyFact<unknown>[];
   /** Called in a plan and in an apply, when the hosts have been queried. An error fails the run. */
   observed(run: RolloutRun): Promise<void>;
   /** Called once in an apply, when the leaders are locked, before the first change. After an error no host is changed. */

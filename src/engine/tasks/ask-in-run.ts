@@ -1,4 +1,5 @@
 import type { FactReader } from '../fact.ts';
+import { valueIn } from '../hosts/fact-store.ts';
 import type { TaskBecome } from '../play.ts';
 import type { RunContext } from './run-context.ts';
 
@@ -12,9 +13,6 @@ export function askInRun(
     if (state === undefined || state.failed !== undefined) return undefined;
     const session = sessionOf(host, become);
     session.facts.forget([fact.key]);
-    const known = (await session.ask([fact])).get(fact.key);
-    return known !== undefined && 'value' in known
-      ? (known.value as ReturnType<typeof fact.parse>)
-      : undefined;
+    return valueIn((await session.ask([fact])).get(fact.key));
   };
 }

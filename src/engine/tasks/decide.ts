@@ -1,11 +1,12 @@
 import { FleetError } from '../../core/errors.ts';
 import { kept, oncePer } from '../../core/once-per.ts';
 import {
+  type AnyFact,
   type ControlFact,
   correctedAnswers,
-  type Fact,
   factAsked,
   hostsAsked,
+  isShellFact,
   type Queries,
   withCorrections,
 } from '../fact.ts';
@@ -32,7 +33,7 @@ export interface Decision<Verdict extends AnyPlan = AnyPlan> {
 interface QueriedFact {
   /** The key of the query in the result of the step's `look`. */
   readonly queryName: string;
-  readonly fact: Fact<unknown>;
+  readonly fact: AnyFact<unknown>;
   readonly session: HostSession;
   /** From `askEach`: an unreachable host yields `undefined`, not an error. */
   readonly optional: boolean;
@@ -51,7 +52,7 @@ interface QueryOptions {
   /** Facts that were queried right after the step's change, which later changes may have outdated. */
   readonly observed?: ReadonlyMap<string, Known>;
   /** Facts of later tasks, to query in the same round trip. */
-  readonly queries?: readonly Fact<unknown>[];
+  readonly queries?: readonly AnyFact<unknown>[];
 }
 
 interface TaskFacts {
@@ -117,7 +118,7 @@ export class Decider {
   }
 
   /** The facts that a step queries on the host that it acts on. */
-  ownFacts(ready: ReadyTask): readonly Fact<unknown>[] {
+  ownFacts(ready: ReadyTask): readonly AnyFact<unknown>[] {
     const own = this.sessionFor(ready);
     return this.#unsharedFactsOf(ready).flatMap(({ session, fact }) => (session === own ? [fact] : []));
   }
@@ -175,7 +176,7 @@ export class Decider {
     const own = this.sessionFor(ready);
     const known = new Map<string, Map<string, Known>>();
     const knownOf = ({ host }: HostSession): Map<string, Known> => kept(known, host, () => new Map());
-    const missing = new Map<HostSession, Fact<unknown>[]>(queries.length > 0 ? [[own, [...queries]]] : []);
+    const missing = new Map<HostSession, AnyFact<unknown>[]>(queries.length > 0 ? [[own, [...queries]]] : []);
     const shared = observed === undefined ? this.#sharedAnswers(ready) : noneShared;
     for (const asked of this.#factsOf(ready, shared)) {
       const { session, fact } = asked;
@@ -276,6 +277,7 @@ export class Decider {
         known !== undefined && 'value' in known ? [known.value] : [],
       );
     const { key } = fact;
+    if (!isShellFact(fact)) return { key, physicalKey: key, subjects: [], user: session };
     const answer = session.facts.last(key)?.answer;
     const physicalKey = (answer && fact.physicalKey?.(answer)) ?? key;
     return { key, physicalKey, subjects: fact.subjects?.(valuesOf) ?? [], user: session };

@@ -2,7 +2,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isTurnDue, turnEventLoop } from '../../core/event-loop.ts';
 import { kept, oncePer } from '../../core/once-per.ts';
 import { orElse } from '../../core/or-else.ts';
-import { type ControlFact, type EachQuery, type Fact, factAsked, hostsAsked } from '../fact.ts';
+import { type AnyFact, type ControlFact, type EachQuery, factAsked, hostsAsked } from '../fact.ts';
 import type { Host, Variables } from '../fleet.ts';
 import type { HostSession } from '../hosts/host-session.ts';
 import { asRoot } from '../hosts/sessions.ts';
@@ -22,7 +22,7 @@ export type QueryGroup =
   | {
       readonly of: 'host';
       readonly session: HostSession;
-      readonly facts: readonly Fact<unknown>[];
+      readonly facts: readonly AnyFact<unknown>[];
       /** The host may be down: the first task that needs the host waits for it. */
       readonly isAwaited: boolean;
     }
@@ -41,13 +41,13 @@ export async function* lookAhead(
   leaders: readonly string[] = [],
 ): AsyncGenerator<QueryGroup> {
   const known = new Map<HostSession, Set<string>>();
-  const waiting = new Map<HostSession, Fact<unknown>[]>();
+  const waiting = new Map<HostSession, AnyFact<unknown>[]>();
   const control = new Map<string, ControlFact<unknown>>();
   /** Whether the first task that needs a host waits for it. */
   const awaited = new Map<string, boolean>();
   /** The users as which a query on several hosts was added already. A step may give all hosts the same one. */
   const added = oncePer((_query: EachQuery<unknown>) => new Set<TaskBecome | undefined>());
-  const add = (session: HostSession, fact: Fact<unknown>): void => {
+  const add = (session: HostSession, fact: AnyFact<unknown>): void => {
     const keys = kept(known, session, () => new Set());
     if (keys.has(fact.key)) return;
     keys.add(fact.key);

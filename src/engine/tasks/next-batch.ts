@@ -1,5 +1,5 @@
 import { kept } from '../../core/once-per.ts';
-import { type Fact, touches } from '../fact.ts';
+import { type Fact, isShellFact, touches } from '../fact.ts';
 import type { Guard } from '../facts/guard.ts';
 import type { HostSession } from '../hosts/host-session.ts';
 import type { AnyChange, Unchanged } from '../step.ts';
@@ -54,7 +54,8 @@ export async function nextBatch(
     if (decider.sessionFor(ready) !== session) return upTo(false);
     const facts = decider.ownFacts(ready);
     // A volatile fact would be outdated by the next action on any host, before its task's turn.
-    for (const fact of facts) if (fact.volatile === undefined) queries.set(fact.key, fact);
+    for (const fact of facts.filter(isShellFact))
+      if (fact.volatile === undefined) queries.set(fact.key, fact);
     if (facts.some(({ key }) => touches(altered, key))) return upTo(false);
     const isDecided = index === 0 && first !== undefined;
     const decision = isDecided ? first : await decider.predict(ready);

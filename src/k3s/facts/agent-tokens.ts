@@ -4,9 +4,8 @@ import { Secret } from '../../core/secret.ts';
 import { sh } from '../../core/shell.ts';
 import type { ControlFact, Fact } from '../../engine/fact.ts';
 import { defaultDataFolder } from '../rules/paths.ts';
-import { apiGet } from './api-get.ts';
+import { apiGet, requireStarted } from './api-get.ts';
 import { kubectlGet } from './kubectl-get.ts';
-import { requireStarted } from './nodes.ts';
 
 /** A bootstrap token that fleet has made for an agent. */
 export interface AgentToken {

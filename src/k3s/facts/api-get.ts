@@ -11,14 +11,7 @@ export function apiGet(folder: string, path: string): ShellScript {
   return curlGet(kubeconfigPath, `${folder}/tls`, 'client-admin', path);
 }
 
-/** Like `apiGet`, but on any node, with the credentials of its kubelet. */
-export function apiGetAsKubelet(dataFolder: string, path: ShellScript): ShellScript {
-  return curlGet(kubeletKubeconfig(dataFolder), `${dataFolder}/agent`, 'client-kubelet', path);
-}
-
-export function kubeletKubeconfig(dataFolder: string): string {
-  return `${dataFolder}/agent/kubelet.kubeconfig`;
-}
+export const requireStarted = sh`[ -e ${kubeconfigPath} ] || { echo 'k3s has not started yet' >&2; exit 1; }`;
 
 function curlGet(kubeconfig: string, tls: string, client: string, path: string | ShellScript): ShellScript {
   // The API indents its answer to a client that calls itself curl.

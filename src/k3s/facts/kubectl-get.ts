@@ -1,6 +1,7 @@
 import { linesOf } from '../../ansible/facts/answer-lines.ts';
 import { raw, type ShellScript, sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
+import { parseJson, secondsOf } from '../../kubernetes/api-object.ts';
 import { kubectl } from '../rules/paths.ts';
 
 /**
@@ -120,18 +121,4 @@ function templateOf({ paths }: Field<unknown>): string {
   return paths.map((path) => `{${path}}`).join('{" "}');
 }
 
-/** @param otherwise for null, and for a string that is not JSON */
-export function parseJson<Value>(text: string | undefined, otherwise: Value): Value {
-  if (!text) return otherwise;
-  try {
-    return (JSON.parse(text) as Value | null) ?? otherwise;
-  } catch {
-    return otherwise;
-  }
-}
-
-/** A timestamp of the API in seconds since 1970. */
-export function secondsOf(time: string | undefined): number | undefined {
-  const ms = Date.parse(time ?? '');
-  return Number.isNaN(ms) ? undefined : ms / 1000;
-}
+export { parseJson, secondsOf };

@@ -1,23 +1,17 @@
-import { raw, type ShellScript, sh } from '../../core/shell.ts';
-import type { Fact } from '../../engine/fact.ts';
-import type { Answer } from '../../ssh/connection.ts';
+import type { ApiFact } from '../../engine/fact.ts';
+import {
+  type ApiObject,
+  apiPath,
+  type Condition,
+  conditionOf,
+  parseJson,
+  type StringMap,
+  secondsOf,
+} from '../../kubernetes/api-object.ts';
+import { noKubeconfig } from '../../kubernetes/relay-script.ts';
 import { hasFeature } from '../rules/k3s-features.ts';
 import type { NodeMarks, Taint } from '../rules/node-marks.ts';
-import { binaryPath, defaultDataFolder, kubeconfigPath } from '../rules/paths.ts';
 import { type K3sVersion, parseVersion } from '../rules/version.ts';
-import { apiGet, apiGetAsKubelet, kubeletKubeconfig } from './api-get.ts';
-import {
-  identity,
-  jsonAt,
-  kubectlGet,
-  ObjectTable,
-  parseJson,
-  type RowOf,
-  secondsOf,
-  stringAt,
-} from './kubectl-get.ts';
-import { lastError } from './last-error.ts';
-import { certifiedNodeName } from './node-identity.ts';
 import type { ProcessStart } from './process-start.ts';
 
 /** The fields of a Node object that fleet uses. */
@@ -121,113 +115,73 @@ const memberAnnotation = 'etcd.k3s.cattle.io/node-name';
 
 const etcdLabel = 'node-role.kubernetes.io/etcd';
 
-type StringMap = Readonly<Record<string, string>>;
+/** The fields of a Node that fleet reads. */
+export type NodeObject = ApiObject<
+  { readonly unschedulable?: boolean; readonly taints?: readonly Partial<Taint>[] },
+  {
+    readonly conditions?: readonly Condition[];
+    readonly addresses?: readonly { readonly address?: string }[];
+    readonly allocatable?: StringMap;
+    readonly nodeInfo?: { readonly kubeletVersion?: string; readonly bootID?: string };
+  }
+>;
 
-const nodeTable = new ObjectTable({
-  name: identity.name,
-  labels: jsonAt<StringMap>('.metadata.labels', {}),
-  annotations: jsonAt<StringMap>('.metadata.annotations', {}),
-  unschedulable: jsonAt<boolean>('.spec.unschedulable', false),
-  taints: jsonAt<readonly Partial<Taint>[]>('.spec.taints', []),
-  conditions: jsonAt<readonly StringMap[]>('.status.conditions', []),
-  version: stringAt('.status.nodeInfo.kubeletVersion'),
-  addresses: jsonAt<readonly StringMap[]>('.status.addresses', []),
-  bootId: stringAt('.status.nodeInfo.bootID'),
-  uid: stringAt('.metadata.uid'),
-  resourceVersion: stringAt('.metadata.resourceVersion'),
-  createdAt: stringAt('.metadata.creationTimestamp'),
-});
-
-/** Falls back to whole Nodes as JSON if kubectl rejects the JSONPath template. */
-function nodesScript(options: ShellScript): ShellScript {
-  const getNodes = sh`${kubectlGet('nodes')} ${options}`;
-  return sh`[ -x ${binaryPath} ] || { echo 'k3s is not installed' >&2; exit 1; }
-{ said=$(${getNodes} ${nodeTable.output} 2>&1 >&3 3>&-); code=$?; } 3>&1
-case $code$said in
-  0*) ;;
-  *jsonpath*) ${getNodes} -o json ;;
-  *) printf '%s\\n' "$said" >&2; exit "$code" ;;
-esac`;
+export function nodePath(name: string): string {
+  return apiPath('v1', 'nodes', { name });
 }
 
-function nodesIn(answer: Answer): K3sNodes {
-  const { stdout, code } = answer;
-  if (code !== 0) return { unavailable: lastError(answer) };
-  const rows = stdout.startsWith('{')
-    ? (JSON.parse(stdout) as { readonly items: readonly unknown[] }).items.map((item) =>
-        nodeTable.rowOfObject(item),
-      )
-    : nodeTable.rows(stdout);
-  return { nodes: rows.map(nodeOf) };
-}
-
-/**
- * k3s writes its kubeconfig at its first start. Before that the first call of kubectl would unpack all of k3s, only to find no API.
- */
-export const requireStarted = sh`[ -e ${kubeconfigPath} ] || [ -n "\${KUBECONFIG-}" ] || { echo 'k3s has not started yet' >&2; exit 1; }`;
-
-/** Whole Nodes have up to 50 kB. With more of them it pays to start kubectl, which prints only the fields in use. */
-const mostWholeNodes = 10;
-
-/** Ends the script if curl gets all Nodes in one response. */
-function wholeNodes(get: ShellScript): ShellScript {
-  return sh`if list=$(${get}); then
-  case $list in *'"continue":"'*) ;; '{'*'"NodeList"'*) printf '%s\\n' "$list"; exit 0 ;; esac
-fi`;
+export function kubeletKubeconfig(dataFolder: string): string {
+  return `${dataFolder}/agent/kubelet.kubeconfig`;
 }
 
 /** Queries the API of a server. */
-export const k3sNodes: Fact<K3sNodes> = {
+export const k3sNodes: ApiFact<K3sNodes> = {
   key: 'k3s:nodes',
-  sh: sh`${requireStarted}
-${wholeNodes(sh`[ -z "\${KUBECONFIG-}" ] && ${apiGet(`${defaultDataFolder}/server`, `/api/v1/nodes?limit=${mostWholeNodes}`)}`)}
-${nodesScript(raw(''))}`,
-  parse: nodesIn,
+  read: async (api) => ({ nodes: await api.list({ path: apiPath('v1', 'nodes'), pick: nodeOf }) }),
+  unavailable: ({ message }) => ({ unavailable: message }),
   volatile: 'cluster',
-  overlaps: true,
 };
 
 /**
  * Queries an agent's Node from the agent itself, with the kubelet's credentials, so that no particular server is needed.
  * @param dataFolder of k3s
  */
-export function agentNode(dataFolder: string): Fact<K3sNodes> {
+export function agentNode(dataFolder: string): ApiFact<K3sNodes> {
   return {
     key: `k3s:node:${dataFolder}`,
-    sh: sh`${requireJoined(dataFolder)}
-selector=metadata.name=$(${certifiedNodeName(dataFolder)})
-${wholeNodes(apiGetAsKubelet(dataFolder, sh`"/api/v1/nodes?fieldSelector=$selector"`))}
-${nodesScript(sh`--kubeconfig ${kubeletKubeconfig(dataFolder)} --field-selector "$selector"`)}`,
-    parse: nodesIn,
+    kubeconfig: kubeletKubeconfig(dataFolder),
+    read: async (api) => {
+      const fieldSelector = `metadata.name=${(await api.userName()).replace('system:node:', '')}`;
+      return { nodes: await api.list({ path: apiPath('v1', 'nodes', { fieldSelector }), pick: nodeOf }) };
+    },
+    unavailable: ({ message, relay }) => ({
+      unavailable: relay?.code === noKubeconfig ? 'no server has accepted this agent yet' : message,
+    }),
     volatile: 'cluster',
   };
-}
-
-function requireJoined(dataFolder: string): ShellScript {
-  return sh`[ -e ${kubeletKubeconfig(dataFolder)} ] || { echo 'no server has accepted this agent yet' >&2; exit 1; }`;
 }
 
 /** The API server's version, queried from an agent; `undefined` if the API is unreachable. */
-export function apiServerVersion(dataFolder: string): Fact<K3sVersion | undefined> {
+export function apiServerVersion(dataFolder: string): ApiFact<K3sVersion | undefined> {
   return {
     key: `k3s:api-version:${dataFolder}`,
-    sh: sh`${requireJoined(dataFolder)}
-${kubectlGet(['--raw', '/version'])} --kubeconfig ${kubeletKubeconfig(dataFolder)}`,
-    parse: ({ stdout }) => parseVersion(parseJson<{ gitVersion?: string }>(stdout, {}).gitVersion ?? ''),
+    kubeconfig: kubeletKubeconfig(dataFolder),
+    read: async (api) => parseVersion((await api.get<{ gitVersion?: string }>('/version'))?.gitVersion ?? ''),
+    unavailable: () => undefined,
     volatile: 'cluster',
   };
 }
 
-function nodeOf(row: RowOf<typeof nodeTable>): K3sNode {
-  const { name, labels, annotations, uid, resourceVersion, version } = row;
-  const condition = (type: string): StringMap | undefined => row.conditions.find((one) => one.type === type);
-  const ready = condition('Ready');
+function nodeOf({ metadata, spec = {}, status = {} }: NodeObject): K3sNode {
+  const { name, labels = {}, annotations = {}, uid, resourceVersion } = metadata;
+  const { conditions = [], nodeInfo: { kubeletVersion: version = '', bootID: bootId = '' } = {} } = status;
+  const ready = conditionOf(conditions, 'Ready');
   const isReady = ready?.status === 'True';
-  const pressure = pressureIn(row.conditions);
+  const pressure = pressureIn(conditions);
   const controlPlane = labels['node-role.kubernetes.io/control-plane'] === 'true';
   // A kubelet can write any condition to its Node, but not these labels. A false vote would let a needed server stop.
   const mayVote = controlPlane || labels[etcdLabel] === 'true';
-  const vote = condition('EtcdIsVoter');
+  const vote = conditionOf(conditions, 'EtcdIsVoter');
   const voter = mayVote || vote?.status !== 'True' ? vote : undefined;
   const args = parseJson<unknown>(annotations['k3s.io/node-args'], undefined);
   const omitsVoters = voter === undefined && cannotReportVoters(version, labels);
@@ -236,31 +190,29 @@ function nodeOf(row: RowOf<typeof nodeTable>): K3sNode {
   const isUnreported = voter === undefined && !omitsVoters && controlPlane && memberAnnotation in annotations;
   return {
     name,
-    ...(uid === ''
-      ? {}
-      : { object: { uid, version: resourceVersion, createdAtS: secondsOf(row.createdAt) } }),
+    object: { uid, version: resourceVersion, createdAtS: secondsOf(metadata.creationTimestamp) },
     ready: isReady,
     readyMessage: ready?.message ?? '',
     ...(pressure.length === 0 ? {} : { pressure }),
     reported: {
       // A Node without the condition has never been reported.
       at: secondsOf(ready?.lastHeartbeatTime) ?? 0,
-      bootId: row.bootId,
+      bootId,
     },
     etcdVoter: omitsVoters ? isReady : isUnreported ? false : voter && voter.status === 'True',
     version,
     ...(Array.isArray(args) ? { args: args.map(String) } : {}),
     ...(hasInternalFlannelIp(annotations) ? { hasInternalFlannelIp: true } : {}),
-    unschedulable: row.unschedulable,
+    unschedulable: spec.unschedulable === true,
     cordonedByFleet: Boolean(annotations[cordonAnnotation]),
     drainedFor: annotations[drainAnnotation] || undefined,
     controlPlane,
-    addresses: row.addresses.flatMap(({ address }) => address ?? []),
+    addresses: (status.addresses ?? []).flatMap(({ address }) => address ?? []),
     ...(voter?.status === 'False' && voter.reason === 'Unhealthy' ? { memberSilent: true } : {}),
     ...(isUnreported ? { memberUnreported: true } : {}),
     marks: {
       labels,
-      taints: row.taints.map(({ key = '', value = '', effect = '' }) => ({ key, value, effect })),
+      taints: (spec.taints ?? []).map(({ key = '', value = '', effect = '' }) => ({ key, value, effect })),
       byFleet: managedKeysIn(annotations[marksAnnotation]),
     },
   };
@@ -273,7 +225,7 @@ function hasInternalFlannelIp(annotations: StringMap): boolean {
 }
 
 /** The conditions of a Node under which its kubelet evicts and rejects pods: `MemoryPressure`. */
-export function pressureIn(conditions: readonly StringMap[]): string[] {
+export function pressureIn(conditions: readonly Partial<Condition>[]): string[] {
   return ['MemoryPressure', 'DiskPressure', 'PIDPressure'].filter((name) =>
     conditions.some(({ type, status }) => type === name && status === 'True'),
   );
@@ -291,18 +243,14 @@ function managedKeysIn(text: string | undefined): LabelsAndTaints['byFleet'] {
 }
 
 /** `true` if the API of this server is ready, or else why not. */
-export const apiReady: Fact<true | string> = {
+export const apiReady: ApiFact<true | string> = {
   key: 'k3s:readyz',
-  sh: sh`${requireStarted}
-{ [ -z "\${KUBECONFIG-}" ] && ${apiGet(`${defaultDataFolder}/server`, '/readyz')}; } || ${kubectlGet(['--raw', '/readyz'])}`,
-  parse: (answer) =>
-    answer.code === 0 && answer.stdout.trim() === 'ok'
-      ? true
-      : (failedChecks(`${answer.stdout}${answer.stderr}`) ?? lastError(answer)),
+  read: async (api) => api.text('/readyz').then(() => true),
+  unavailable: ({ message }) => failedChecks(message) ?? message,
   volatile: true,
 };
 
-/** /readyz lists all its checks, `[+]ping ok` and `[-]etcd failed: reason withheld`, and kubectl quotes the list as one line. */
+/** /readyz lists all its checks: `[+]ping ok`, `[-]etcd failed: reason withheld`. */
 function failedChecks(text: string): string | undefined {
   const failed = [...text.matchAll(/\[-\](\S+) failed/g)].map(([, check]) => check);
   return failed.length === 0

@@ -1,5 +1,5 @@
 import { kept, oncePer } from '../../core/once-per.ts';
-import { askEach, type EachQuery, type Fact } from '../../engine/fact.ts';
+import { type AnyFact, askEach, type EachQuery } from '../../engine/fact.ts';
 import type { Host } from '../../engine/fleet.ts';
 import type { HostView } from '../../engine/step.ts';
 import type { Cluster } from '../inventory/cluster.ts';
@@ -24,8 +24,8 @@ const byCluster = oncePer((_inPlay: readonly unknown[]) => new Map<Cluster, read
  */
 export function askNodes<Value>(
   nodes: readonly Host[],
-  fact: Fact<Value>,
-  factFor?: (node: string) => Fact<Value>,
+  fact: AnyFact<Value>,
+  factFor?: (node: string) => AnyFact<Value>,
 ): EachQuery<ReadonlyMap<string, Value | undefined>> {
   const { names, queries } = queriesOn(nodes);
   const query = kept(queries, factFor === undefined ? fact.key : `each ${fact.key}`, () =>

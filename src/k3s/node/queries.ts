@@ -1,5 +1,6 @@
 import { kept } from '../../core/once-per.ts';
 import {
+  type ApiFact,
   ask,
   askControl,
   askCorrected,
@@ -88,7 +89,7 @@ export function askAirgapFolder({ settings: { airgapDir } }: K3sNodeView) {
 }
 
 /** The Node of an agent, as its kubelet may read it. */
-export function ownNodeOf(node: K3sNodeView): Fact<K3sNodes> {
+export function ownNodeOf(node: K3sNodeView): ApiFact<K3sNodes> {
   return agentNode(node.settings.k3sServerLocation);
 }
 

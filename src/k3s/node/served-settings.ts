@@ -1,5 +1,5 @@
 import { type Content, contentOf } from '../../ansible/facts/file.ts';
-import { askEach, type EachQuery, type Fact, type Queries } from '../../engine/fact.ts';
+import { type AnyFact, askEach, type EachQuery, type Queries } from '../../engine/fact.ts';
 import { type ConfigPart, configParts } from '../facts/config-parts.ts';
 import { type InUse, inUse } from '../facts/in-use.ts';
 import { type Installation, installation } from '../facts/installation.ts';
@@ -35,8 +35,9 @@ export interface ServerFacts {
 
 /** Other steps query these facts too. They are stable, so that a plan decides the agents also after an undecided change of a server. */
 export function askServerFacts(node: K3sNodeView): Queries<ServerFacts> {
-  const each = <Value>(fact: Fact<Value> | ((server: string) => Fact<Value>)): EachQuery<ByServer<Value>> =>
-    stable(askEach(node.servers, fact));
+  const each = <Value>(
+    fact: AnyFact<Value> | ((server: string) => AnyFact<Value>),
+  ): EachQuery<ByServer<Value>> => stable(askEach(node.servers, fact));
   const systemdDir = (server: string): string => node.peer(server).settings.systemdDir;
   return {
     configs: each(contentOf(configPath)),

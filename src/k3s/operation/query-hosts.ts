@@ -2,7 +2,7 @@ import { setMaxListeners } from 'node:events';
 import { startDeadline } from '../../core/deadline.ts';
 import { deferred } from '../../core/deferred.ts';
 import { FleetError } from '../../core/errors.ts';
-import type { Fact, FactReader } from '../../engine/fact.ts';
+import type { AnyFact, FactReader } from '../../engine/fact.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { type Known, valueIn } from '../../engine/hosts/fact-store.ts';
 import type { HostSession } from '../../engine/hosts/host-session.ts';
@@ -25,19 +25,19 @@ export class QueryResult {
   ) {}
 
   /** `undefined` if the fact was not queried, or its output could not be parsed. */
-  of<Value>(fact: Fact<Value> | undefined): Value | undefined {
+  of<Value>(fact: AnyFact<Value> | undefined): Value | undefined {
     const known = fact && this.known.get(fact.key);
     return known !== undefined && 'value' in known ? (known.value as Value) : undefined;
   }
 
   /** Why a fact has no value. */
-  errorOf(fact: Fact<unknown>): FleetError | undefined {
+  errorOf(fact: AnyFact<unknown>): FleetError | undefined {
     const known = this.known.get(fact.key);
     return known !== undefined && 'error' in known ? known.error : this.failed;
   }
 }
 
-type ValueOf<Queried> = Queried extends Fact<infer Value> ? Value : undefined;
+type ValueOf<Queried> = Queried extends AnyFact<infer Value> ? Value : undefined;
 
 export interface QueriedHost<Facts> {
   readonly host: Host;
@@ -52,7 +52,9 @@ interface QueryLogin {
 }
 
 /** Queries all hosts at once, in one round trip each, and disconnects. Changes nothing. @throws Interrupted */
-export async function queryHosts<Facts extends { readonly [Name in keyof Facts]: Fact<unknown> | undefined }>(
+export async function queryHosts<
+  Facts extends { readonly [Name in keyof Facts]: AnyFact<unknown> | undefined },
+>(
   loaded: Pick<LoadedCluster, 'fleet' | 'options'>,
   context: OperationContext,
   hosts: readonly Host[],
@@ -66,7 +68,7 @@ export async function queryHosts<Facts extends { readonly [Name in keyof Facts]:
 }
 
 /** Queries all hosts at once, in one round trip each. */
-export function queryEach<Facts extends { readonly [Name in keyof Facts]: Fact<unknown> | undefined }>(
+export function queryEach<Facts extends { readonly [Name in keyof Facts]: AnyFact<unknown> | undefined }>(
   query: HostQueries,
   hosts: readonly Host[],
   factsOf: (host: Host) => Facts,
@@ -74,7 +76,7 @@ export function queryEach<Facts extends { readonly [Name in keyof Facts]: Fact<u
   // A wrong setting of any host is reported before the first connection.
   const queries = hosts.map((host) => ({
     host,
-    named: Object.entries<Fact<unknown> | undefined>(factsOf(host)),
+    named: Object.entries<AnyFact<unknown> | undefined>(factsOf(host)),
   }));
   return Promise.all(
     queries.map(async ({ host, named }) => {
@@ -114,7 +116,7 @@ export async function withHostQueries<Result>(
 
 interface QueryOptions {
   /** Facts for a second round trip, chosen from the results of the first. */
-  readonly followUp?: (result: QueryResult) => readonly Fact<unknown>[];
+  readonly followUp?: (result: QueryResult) => readonly AnyFact<unknown>[];
   /** After this time the host counts as unreachable. Default: the timeouts of the connection. */
   readonly timeoutMs?: number;
 }
@@ -137,7 +139,7 @@ export class HostQueries {
   /** Reads from the hosts that have returned one of these results. The others are not tried again. */
   reader(results: readonly QueryResult[]): FactReader {
     const reached = new Set(results.flatMap(({ host, failed }) => (failed === undefined ? host : [])));
-    const ask = async <Value>(host: string, fact: Fact<Value>): Promise<Value | undefined> =>
+    const ask = async <Value>(host: string, fact: AnyFact<Value>): Promise<Value | undefined> =>
       reached.has(host) ? valueIn((await this.session(host).ask([fact])).get(fact.key)) : undefined;
     return {
       ask,
@@ -150,7 +152,7 @@ export class HostQueries {
 
   host(
     host: string,
-    facts: readonly (Fact<unknown> | undefined)[],
+    facts: readonly (AnyFact<unknown> | undefined)[],
     { followUp, timeoutMs }: QueryOptions = {},
   ): Promise<QueryResult> {
     const result = this.#query(
@@ -163,7 +165,7 @@ export class HostQueries {
 
   async #query(
     host: string,
-    facts: readonly Fact<unknown>[],
+    facts: readonly AnyFact<unknown>[],
     followUp: QueryOptions['followUp'],
   ): Promise<QueryResult> {
     const startedAt = Date.now();

@@ -1,5 +1,5 @@
 import { sh } from '../../core/shell.ts';
-import type { ControlFact, Fact } from '../../engine/fact.ts';
+import type { AnyFact, ControlFact } from '../../engine/fact.ts';
 import type { Fleet } from '../../engine/fleet.ts';
 import type { HostView } from '../../engine/step.ts';
 import type { NodeSettings } from '../inventory/settings.ts';
@@ -10,8 +10,8 @@ import { type K3sNodeView, k3sNode, sharedByNodes } from '../node/node.ts';
  * on all nodes, so that the results can be compared. `onControl` runs once, on the control node, and every host gets its result.
  */
 export type CheckQuery<Value = unknown> =
-  | Fact<Value>
-  | ((node: K3sNodeView, host: HostView) => Fact<Value>)
+  | AnyFact<Value>
+  | ((node: K3sNodeView, host: HostView) => AnyFact<Value>)
   | PerNode<Value>
   | OnControl<Value>;
 
@@ -20,11 +20,11 @@ interface OnControl<Value> {
 }
 
 interface PerNode<Value> {
-  readonly perNode: (host: string, fleet: Fleet) => Fact<Value>;
+  readonly perNode: (host: string, fleet: Fleet) => AnyFact<Value>;
 }
 
 /** A query that runs on each node only with that node's settings. */
-export function perNode<Value>(make: (node: K3sNodeView, fleet: Fleet) => Fact<Value>): PerNode<Value> {
+export function perNode<Value>(make: (node: K3sNodeView, fleet: Fleet) => AnyFact<Value>): PerNode<Value> {
   const shared = sharedByNodes(make);
   return {
     perNode(name, fleet) {
@@ -35,10 +35,12 @@ export function perNode<Value>(make: (node: K3sNodeView, fleet: Fleet) => Fact<V
   };
 }
 
-export const skipped: Fact<undefined> = { key: 'k3s:no-server', sh: sh`true`, parse: () => undefined };
+export const skipped: AnyFact<undefined> = { key: 'k3s:no-server', sh: sh`true`, parse: () => undefined };
 
 /** Like `perNode`, but agents skip it. */
-export function perServer<Value>(make: (settings: NodeSettings) => Fact<Value>): PerNode<Value | undefined> {
+export function perServer<Value>(
+  make: (settings: NodeSettings) => AnyFact<Value>,
+): PerNode<Value | undefined> {
   return perNode<Value | undefined>(({ role, settings }) => (role === 'server' ? make(settings) : skipped));
 }
 
@@ -52,7 +54,7 @@ export type ResultsOf<Queries> = {
     | undefined;
 };
 
-export function factOf(query: Exclude<CheckQuery, OnControl<unknown>>, host: HostView): Fact<unknown> {
+export function factOf(query: Exclude<CheckQuery, OnControl<unknown>>, host: HostView): AnyFact<unknown> {
   if (typeof query === 'function') return query(k3sNode(host), host);
   return 'perNode' in query ? query.perNode(host.name, host.fleet) : query;
 }

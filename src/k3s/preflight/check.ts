@@ -1,5 +1,5 @@
 import { hostFacts } from '../../ansible/facts/host.ts';
-import type { Fact } from '../../engine/fact.ts';
+import type { AnyFact } from '../../engine/fact.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { viewOf } from '../../engine/step.ts';
 import { serverIdentity } from '../facts/server-identity.ts';
@@ -92,7 +92,7 @@ export async function checkHosts(
   return { hosts: hosts.length, findings: loaded.options.redactor.maskDeep(findings, () => 'own') };
 }
 
-type Facts = Readonly<Record<string, Fact<unknown> | undefined>>;
+type Facts = Readonly<Record<string, AnyFact<unknown> | undefined>>;
 
 /** Queries the hosts, and then runs the queries that `allRetestsOf` names. */
 async function queryWithRetests(

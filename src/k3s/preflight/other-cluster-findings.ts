@@ -1,6 +1,6 @@
 import { oncePer } from '../../core/once-per.ts';
 import { quote } from '../../core/shell.ts';
-import type { Fact } from '../../engine/fact.ts';
+import type { AnyFact } from '../../engine/fact.ts';
 import { agentCaChecksum } from '../facts/agent-ca.ts';
 import { apiServerVersion } from '../facts/nodes.ts';
 import { otherKubernetes } from '../facts/preflight.ts';
@@ -43,7 +43,7 @@ const agentQueries = {
   others: otherKubernetes,
   caChecksum: perNode(({ settings }) => agentCaChecksum(settings.k3sServerLocation)),
   /** The version of the API that the agent is connected to. Only `agentRetests` queries it. */
-  agentApi: skipped as Fact<K3sVersion | undefined>,
+  agentApi: skipped as AnyFact<K3sVersion | undefined>,
 };
 
 type AgentHost = CheckedHost<typeof agentQueries>;
@@ -79,7 +79,7 @@ function unknownServerOf(host: AgentHost, hosts: readonly AgentHost[]): string |
 /** Agents that may be in another cluster ask its API, which is too slow to do on all. */
 export function agentRetests(
   hosts: readonly CheckedHost[],
-): ReadonlyMap<string, { readonly agentApi: Fact<unknown> }> {
+): ReadonlyMap<string, { readonly agentApi: AnyFact<unknown> }> {
   const all = hosts as readonly AgentHost[];
   return new Map(
     all

@@ -1,6 +1,6 @@
 import { oncePer } from '../../core/once-per.ts';
 import { scaled } from '../../core/timeout-factor.ts';
-import { askControl, askEach, type EachQuery, type Fact, type Queries } from '../../engine/fact.ts';
+import { type AnyFact, askControl, askEach, type EachQuery, type Queries } from '../../engine/fact.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { type HostView, type Plan, refuse, refuseWith, unchanged, unchangedBut } from '../../engine/step.ts';
 import { agentCaChecksum } from '../facts/agent-ca.ts';
@@ -159,7 +159,7 @@ const retestQueries = oncePer((hosts: readonly CheckedHost[]): Partial<Queries<O
       const asked = [...retests].flatMap(([host, facts]) => (name in facts ? [host] : []));
       return [
         `retest ${name}`,
-        askEach(asked, (host) => retests.get(host)?.[name] as Fact<unknown>) as EachQuery<unknown>,
+        askEach(asked, (host) => retests.get(host)?.[name] as AnyFact<unknown>) as EachQuery<unknown>,
       ];
     }),
   );

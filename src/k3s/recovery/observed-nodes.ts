@@ -1,5 +1,5 @@
 import { commaParts } from '../../core/words.ts';
-import type { Fact } from '../../engine/fact.ts';
+import type { AnyFact } from '../../engine/fact.ts';
 import { type EtcdHealth, etcdHealth } from '../facts/etcd-health.ts';
 import { type EtcdMembers, etcdMembers } from '../facts/etcd-members.ts';
 import { inUse, isStopped } from '../facts/in-use.ts';
@@ -60,7 +60,7 @@ function factsOf({ role, settings }: K3sNodeView) {
   };
 }
 
-export function recoveryFacts(node: K3sNodeView): readonly Fact<unknown>[] {
+export function recoveryFacts(node: K3sNodeView): readonly AnyFact<unknown>[] {
   const { ofNode, ofServer } = factsOf(node);
   return Object.values(node.role === 'server' ? { ...ofNode, ...ofServer } : ofNode);
 }
@@ -73,7 +73,7 @@ export function observedNodes(
   const all = loaded.cluster().nodes.map((host) => {
     const node = nodeViewOf(loaded, host);
     const { ofNode, ofServer } = factsOf(node);
-    const of = <Value>(fact: Fact<Value>): Value | undefined => results.get(host.name)?.of(fact);
+    const of = <Value>(fact: AnyFact<Value>): Value | undefined => results.get(host.name)?.of(fact);
     const listed = of(ofServer.nodes);
     const nodes = listed !== undefined && 'nodes' in listed ? listed.nodes : undefined;
     return { host, node, of, ofServer, nodes, service: of(ofNode.service), name: of(ofNode.name) };

@@ -1,4 +1,5 @@
 import type { Action } from '../../engine/action.ts';
+import { isDescribed } from '../../engine/action.ts';
 import { askEach } from '../../engine/fact.ts';
 import { hostless } from '../../engine/phrase.ts';
 import { change, type HostView, type Plan, unchanged, unchangedBut } from '../../engine/step.ts';
@@ -84,7 +85,7 @@ export const k3sRemovedAgentsStep = nodeStep<Observed>({
     ];
     // The user has approved them with the removal, and no plan can list what a snapshot will bring back.
     const [first, ...rest] = deletions.map(
-      (action): Action => (action.kind === 'run' ? { ...action, danger: 'none' } : action),
+      (action): Action => (isDescribed(action) ? { ...action, danger: 'none' } : action),
     );
     if (first === undefined)
       return listed === undefined

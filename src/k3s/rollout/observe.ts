@@ -1,4 +1,4 @@
-import type { Fact } from '../../engine/fact.ts';
+import type { AnyFact } from '../../engine/fact.ts';
 import type { Fleet, Host } from '../../engine/fleet.ts';
 import type { Play } from '../../engine/play.ts';
 import { viewOf } from '../../engine/step.ts';
@@ -42,7 +42,7 @@ export function observedHosts({ nodes, servers }: Cluster, play: Play): readonly
 }
 
 /** The facts that `observe` needs from a host. The node steps query them too, so they cost no extra round trip. */
-export const queriesFor = sharedByNodes((node): readonly Fact<unknown>[] => {
+export const queriesFor = sharedByNodes((node): readonly AnyFact<unknown>[] => {
   const { role, settings } = node;
   const ofBoth = [
     nodeIdentity(settings.k3sServerLocation),

@@ -1,4 +1,5 @@
 import { raw, type ShellScript, sh } from '../../core/shell.ts';
+import { adminKubeconfig } from '../../kubernetes/credentials.ts';
 
 /** Paths of k3s. @see https://docs.k3s.io/installation/configuration and the install script of k3s */
 export const binaryPath = '/usr/local/bin/k3s';
@@ -14,7 +15,7 @@ export const kubeletFolder = '/var/lib/kubelet';
 export const registriesPath = `${configFolder}/registries.yaml`;
 /** The files of the variable `k3s_files`. */
 export const startupFilesFolder = `${configFolder}/fleet-files`;
-export const kubeconfigPath = `${configFolder}/k3s.yaml`;
+export const kubeconfigPath = adminKubeconfig;
 export const defaultDataFolder = '/var/lib/rancher/k3s';
 /** Where k3s publishes its install script. */
 export const officialInstallUrl = 'https://get.k3s.io';

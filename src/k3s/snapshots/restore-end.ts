@@ -1,5 +1,6 @@
 import { argumentsOf, list } from '../../ansible/steps/arguments.ts';
 import type { Action } from '../../engine/action.ts';
+import { isDescribed } from '../../engine/action.ts';
 import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { hostless } from '../../engine/phrase.ts';
@@ -76,7 +77,7 @@ export const k3sRestoreEndStep = k3sStep({
 export function deleteGoneNodes(names: readonly string[], server: string): readonly Action[] {
   return names
     .flatMap((name): readonly Action[] => deleteNode(name, server))
-    .map((action): Action => (action.kind === 'run' ? { ...action, danger: 'none' } : action));
+    .map((action): Action => (isDescribed(action) ? { ...action, danger: 'none' } : action));
 }
 
 /** Uses host names, because the plan is shown before any API can list the Nodes. */

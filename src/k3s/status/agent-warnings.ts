@@ -1,6 +1,6 @@
 import { contentOf } from '../../ansible/facts/file.ts';
 import type { Problem } from '../../core/errors.ts';
-import type { Fact } from '../../engine/fact.ts';
+import type { AnyFact } from '../../engine/fact.ts';
 import { installedBinary } from '../facts/binary.ts';
 import { configParts } from '../facts/config-parts.ts';
 import { oldData } from '../facts/old-data.ts';
@@ -17,7 +17,7 @@ import type { ObservedNodes } from '../recovery/observed-nodes.ts';
 import { configPath } from '../rules/paths.ts';
 import { agentNodesMissing } from './error-codes.ts';
 
-export function agentFacts(node: K3sNodeView): readonly Fact<unknown>[] {
+export function agentFacts(node: K3sNodeView): readonly AnyFact<unknown>[] {
   if (node.role !== 'agent') return [];
   const settings = [askInstallation(node).fact, contentOf(configPath), configParts];
   return [...settings, tokenFile(node), askService(node).fact, oldData(node.settings.k3sServerLocation)];

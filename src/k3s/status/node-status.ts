@@ -1,5 +1,5 @@
 import type { ErrorCode } from '../../core/declare-error.ts';
-import type { Fact } from '../../engine/fact.ts';
+import type { ApiFact, Fact } from '../../engine/fact.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
 import { type NodeCertificates, nodeCertificates } from '../facts/certificates.ts';
@@ -67,7 +67,7 @@ export interface StatusFacts {
   readonly kubeconfig: typeof serverKubeconfig | undefined;
   readonly identity: Fact<NodeIdentity>;
   /** For a server, and for an agent whose server is managed elsewhere. */
-  readonly nodes: Fact<K3sNodes> | undefined;
+  readonly nodes: ApiFact<K3sNodes> | undefined;
   readonly snapshotFailure: Fact<FailedSnapshot | undefined> | undefined;
   readonly members: Fact<EtcdMembers> | undefined;
   readonly hasRewrittenPasswords: Fact<boolean> | undefined;

@@ -1,8 +1,8 @@
 import { scaled } from '../../core/timeout-factor.ts';
 import { askEach, askStable, type Queries } from '../../engine/fact.ts';
 import { change, type Plan, unchanged } from '../../engine/step.ts';
-import { kubeletKubeconfig } from '../facts/api-get.ts';
 import { type Kept, kept } from '../facts/kept.ts';
+import { kubeletKubeconfig } from '../facts/nodes.ts';
 import { firstServerOf } from '../node/cluster-nodes.ts';
 import { importsOnNode } from '../node/import-watch.ts';
 import type { K3sNodeView } from '../node/node.ts';

@@ -2,6 +2,7 @@ import { readArguments } from '../../../src/ansible/steps/read-arguments.ts';
 import type { AnyPlan, AnyStep, HostView } from '../../../src/engine/step.ts';
 import { stepNamed } from '../../../src/k3s/all-steps/step-library.ts';
 import type { Answer } from '../../../src/ssh/connection.ts';
+import { inShell } from '../../kubernetes/api-with.ts';
 import { hostView } from './here.ts';
 
 /** Plans steps from the output of the programs that their queries run. */
@@ -21,7 +22,7 @@ export function planFor(
   const args = readArguments(step(name), written);
   const observed = Object.entries(step(name).look(args, view)).map(([key, query]) => [
     key,
-    known[key] ?? (query.of === 'host' && query.fact.parse(given)),
+    known[key] ?? (query.of === 'host' && inShell(query.fact).parse(given)),
   ]);
   return step(name).plan(Object.fromEntries(observed), args, view);
 }

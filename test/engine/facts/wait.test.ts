@@ -28,10 +28,12 @@ async function waited(host: ReturnType<typeof answering>, more: object = {}): Pr
     host.session,
     signal,
     (why) => reasons.push(why),
-    (script) =>
-      host.session
-        .batch([{ script }], { deadlineMs: 1000 })
-        .then(() => ({ stdout: '', stderr: '', code: 0 })),
+    {
+      run: (script) =>
+        host.session
+          .batch([{ script }], { deadlineMs: 1000 })
+          .then(() => ({ stdout: '', stderr: '', code: 0 })),
+    },
     async () => undefined,
   );
   storeWaitResult(wait, known, host.session);

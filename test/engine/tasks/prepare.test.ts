@@ -70,7 +70,12 @@ function outcomeOf(task: Task, host: Host, fleet: Fleet, oneByOne?: true): unkno
       ? [name, query.fact.key]
       : hostsAsked(query, host.name).map((on) => {
           const fact = factAsked(query, on);
-          return [name, on, fact.key, fact === clockReading || [fact.sh.text, parsedBy(fact.parse)]];
+          return [
+            name,
+            on,
+            fact.key,
+            fact === clockReading || !('sh' in fact) || [fact.sh.text, parsedBy(fact.parse)],
+          ];
         }),
   );
   return { task: task.name, host: host.name, args, queries };

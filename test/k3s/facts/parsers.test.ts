@@ -8,10 +8,12 @@ import { installedBinary } from '../../../src/k3s/facts/binary.ts';
 import { type InUse, inUse, withNewer } from '../../../src/k3s/facts/in-use.ts';
 import { installScript } from '../../../src/k3s/facts/install-script.ts';
 import { installation } from '../../../src/k3s/facts/installation.ts';
-import { apiReady, k3sNodes } from '../../../src/k3s/facts/nodes.ts';
+import { agentNode, apiReady, k3sNodes } from '../../../src/k3s/facts/nodes.ts';
 import { desiredRelease } from '../../../src/k3s/facts/release.ts';
 import { serverData } from '../../../src/k3s/facts/server-data.ts';
 import { startState } from '../../../src/k3s/facts/start.ts';
+import { ApiFailure } from '../../../src/kubernetes/api-failure.ts';
+import { apiWith, readFrom } from '../../kubernetes/api-with.ts';
 import { directories } from '../rules/identities-of.ts';
 
 /** What a fact makes of a captured answer. */
@@ -248,31 +250,10 @@ describe('the nodes', () => {
     { metadata: { name: 's2' }, status: { conditions: conditions('True', 'x', 'False') } },
     { metadata: { name: 'a2' } },
   ];
-  const printed = (value: unknown) =>
-    value === undefined ? '' : typeof value === 'string' ? value : JSON.stringify(value);
-  const byTemplate = objects
-    .map(({ metadata, spec, status }) =>
-      [
-        metadata.name,
-        metadata.labels,
-        metadata.annotations,
-        spec?.unschedulable,
-        spec?.taints,
-        status?.conditions,
-        status?.nodeInfo?.kubeletVersion,
-        status?.addresses,
-        status?.nodeInfo?.bootID,
-      ]
-        .map(printed)
-        .join('\t'),
-    )
-    .join('\n');
+  const nodesOf = (items: unknown) => readFrom({ '/api/v1/nodes': items }, k3sNodes);
 
-  it.each([
-    ['by our template', `${byTemplate}\n`],
-    ['whole', JSON.stringify({ kind: 'List', items: objects }, undefined, 4)],
-  ])('as kubectl prints them %s', (_how, stdout) => {
-    const observed = read(k3sNodes, stdout);
+  it('as the API sends them', async () => {
+    const observed = await nodesOf(objects);
     expect(observed).toEqual({
       nodes: [
         {
@@ -312,7 +293,7 @@ describe('the nodes', () => {
         },
         { ...bare, name: 's2', ready: true, readyMessage: 'x', reported, etcdVoter: false },
         { ...bare, name: 'a2' },
-      ],
+      ].map((node) => ({ ...node, object: {} })),
     });
   });
 
@@ -322,60 +303,54 @@ describe('the nodes', () => {
     ['v1.24.17+k3s1', 'True', undefined, true],
     ['v1.28.4+k3s2', 'True', undefined, undefined],
     ['v1.27.8+k3s2', 'True', 'False', false],
-  ])('%s that is Ready: %s and EtcdIsVoter: %s, of an etcd member', (kubeletVersion, ready, voter, votes) => {
-    const labels = { 'node-role.kubernetes.io/etcd': 'true' };
-    const status = { conditions: conditions(ready, '', voter), nodeInfo: { kubeletVersion } };
-    const observed = read(
-      k3sNodes,
-      JSON.stringify({ items: [{ metadata: { name: 's1', labels }, status }] }),
-    );
-    expect(observed).toMatchObject({ nodes: [{ etcdVoter: votes }] });
-  });
+  ])(
+    '%s that is Ready: %s and EtcdIsVoter: %s, of an etcd member',
+    async (kubeletVersion, ready, voter, votes) => {
+      const labels = { 'node-role.kubernetes.io/etcd': 'true' };
+      const status = { conditions: conditions(ready, '', voter), nodeInfo: { kubeletVersion } };
+      const observed = await nodesOf([{ metadata: { name: 's1', labels }, status }]);
+      expect(observed).toMatchObject({ nodes: [{ etcdVoter: votes }] });
+    },
+  );
 
-  it('an agent cannot give itself a vote in etcd', () => {
+  it('an agent cannot give itself a vote in etcd', async () => {
     const items = [{ metadata: { name: 'a1' }, status: { conditions: conditions('True', '', 'True') } }];
-    expect(read(k3sNodes, JSON.stringify({ items }))).toMatchObject({ nodes: [{ etcdVoter: undefined }] });
+    expect(await nodesOf(items)).toMatchObject({ nodes: [{ etcdVoter: undefined }] });
   });
 
   it.each<[string, object, object]>([
     ['a server', controlPlane, { etcdVoter: false, memberUnreported: true }],
     ['a server without an API', {}, { etcdVoter: undefined }],
-  ])('%s whose etcd member is not reported yet', (_what, labels, expected) => {
+  ])('%s whose etcd member is not reported yet', async (_what, labels, expected) => {
     const metadata = { name: 's1', labels, annotations: { 'etcd.k3s.cattle.io/node-name': 's1-0a1b2c3d' } };
     const status = { conditions: conditions('True'), nodeInfo: { kubeletVersion: 'v1.36.3+k3s1' } };
-    expect(read(k3sNodes, JSON.stringify({ items: [{ metadata, status }] }))).toMatchObject({
+    expect(await nodesOf([{ metadata, status }])).toMatchObject({
       nodes: [expected],
     });
   });
 
-  it('an empty cluster is not the same as an API that does not answer', () => {
-    expect(read(k3sNodes, '')).toEqual({ nodes: [] });
-    expect(
-      read(k3sNodes, '', 1, 'E1 memcache.go: x\nThe connection to the server 127.0.0.1:6443 was refused\n'),
-    ).toEqual({
-      unavailable: 'The connection to the server 127.0.0.1:6443 was refused',
-    });
+  it('an empty cluster is not the same as an API that does not answer', async () => {
+    expect(await nodesOf([])).toEqual({ nodes: [] });
+    expect(await nodesOf(new ApiFailure('refused'))).toEqual({ unavailable: 'refused' });
+  });
+
+  it('an agent asks for the Node in its certificate', async () => {
+    const api = apiWith({ userName: 'system:node:a1', '/api/v1/nodes': [] });
+    await readFrom(api, agentNode('/data'));
+    expect(api.asked).toEqual(['/api/v1/nodes?fieldSelector=metadata.name=a1']);
   });
 
   it.each([
-    ['ok', 0, '', true],
-    ['ok\n', 0, '', true],
+    ['ok', true],
+    [new ApiFailure('Unauthorized'), 'Unauthorized'],
     [
-      '',
-      1,
-      'Error from server (InternalError): etcd failed\n',
-      'Error from server (InternalError): etcd failed',
-    ],
-    ['[-]etcd failed', 0, '', 'not ready yet: etcd'],
-    [
-      '',
-      1,
-      'Error from server (InternalError): an error on the server ("[+]ping ok\\n[-]etcd failed: reason withheld\\n[-]poststarthook/rbac/bootstrap-roles failed: reason withheld\\nreadyz check failed") has prevented the request from succeeding\n',
+      new ApiFailure(
+        '[+]ping ok\n[-]etcd failed: reason withheld\n[-]poststarthook/rbac/bootstrap-roles failed: reason withheld\nreadyz check failed',
+      ),
       'not ready yet: etcd, poststarthook/rbac/bootstrap-roles',
     ],
-    ['', 127, '', 'exit status 127'],
-  ])('readyz %j (%i, %j) is %j', (stdout, code, stderr, ready) => {
-    expect(read(apiReady, stdout, code, stderr)).toBe(ready);
+  ])('readyz %j is %j', async (answer, ready) => {
+    expect(await readFrom({ '/readyz': answer }, apiReady)).toBe(ready);
   });
 });
 

@@ -23,7 +23,6 @@ import { imageArchives } from '../../../src/k3s/facts/images.ts';
 import { inUse } from '../../../src/k3s/facts/in-use.ts';
 import { installation } from '../../../src/k3s/facts/installation.ts';
 import { endingsInFile, endingsOfStarts } from '../../../src/k3s/facts/log-endings.ts';
-import { agentNode, apiReady, k3sNodes } from '../../../src/k3s/facts/nodes.ts';
 import { processStart, processStartIn } from '../../../src/k3s/facts/process-start.ts';
 import { serverData } from '../../../src/k3s/facts/server-data.ts';
 import { lastLogLines, startState } from '../../../src/k3s/facts/start.ts';
@@ -33,7 +32,6 @@ import { ipv6Switches } from '../../../src/k3s/host/facts/ipv6-switches.ts';
 import { serverKubeconfig } from '../../../src/k3s/kubeconfig/facts/kubeconfig.ts';
 import { userKubectl } from '../../../src/k3s/kubeconfig/facts/user-kubectl.ts';
 import { hasFinishedStarting, mayBeReady } from '../../../src/k3s/node/facts/start-probes.ts';
-import { withProcess } from '../../../src/k3s/node/facts/with-process.ts';
 import { allowsCgroupV1 } from '../../../src/k3s/preflight/facts/cgroup-v1.ts';
 import { hasTraefikValues } from '../../../src/k3s/preflight/upgrade-path.ts';
 import { k3sLeftovers } from '../../../src/k3s/removal/leftovers.ts';
@@ -92,10 +90,8 @@ const facts: readonly Fact<unknown>[] = [
   serverKubeconfig,
   fileDigests(at('images')),
   fileDigests(at('missing')),
-  k3sNodes,
   hasTraefikValues('v1.34.1+k3s1'),
   hasTraefikValues(undefined),
-  apiReady,
   serverData(serverIn('etcd')),
   serverData(serverIn('left')),
   serverData(serverIn('sqlite')),
@@ -107,8 +103,6 @@ const facts: readonly Fact<unknown>[] = [
   serverData(serverIn('missing')),
   startState('server'),
   startState('agent'),
-  agentNode(at('missing')),
-  withProcess('server', k3sNodes),
   lastLogLines('server'),
   lastLogLines('agent'),
   k3sTraces({ dataFolder: at('etcd'), systemdFolder: '/etc/systemd/system' }),
@@ -119,8 +113,6 @@ const facts: readonly Fact<unknown>[] = [
   movedMember(at('etcd')),
   userKubectl("no-such-'user"),
 ];
-/** They say by their exit status and stderr that the API does not answer. */
-const mayFail = new Set(['k3s:nodes', 'k3s:readyz', agentNode(at('missing')).key, 'k3s:process+k3s:nodes']);
 
 const available = Object.entries(shells).filter(([shell]) => hasProgram(shell));
 
@@ -138,7 +130,7 @@ describe.each(available)('every k3s fact in %s', (shell, [program = '', ...optio
     expect([checked.status, checked.stderr], 'sh -n').toEqual([0, '']);
     const before = snapshot();
     const answer = runIn(shell, fact.sh);
-    if (!mayFail.has(fact.key)) expect([answer.code, answer.stderr]).toEqual([0, '']);
+    expect([answer.code, answer.stderr]).toEqual([0, '']);
     expect(snapshot()).toBe(before);
     // The same in every shell: what dash says is what the parser tests are about.
     expect(shown(fact.parse(answer))).toEqual(shown(fact.parse(runIn('dash', fact.sh))));
@@ -191,21 +183,6 @@ describe('their answers on this machine', () => {
     const data = ask(serverData(serverIn(name)));
     expect([data.datastore, data.token?.reveal()]).toEqual([datastore, token]);
   });
-
-  it.each(available.map(([shell]) => shell))(
-    'an answer beside the state of k3s stays as it is: %s',
-    (shell) => {
-      const told: Fact<unknown> = {
-        key: 'told',
-        sh: sh`printf 'a\\n\\nb'; echo why >&2; [ -n "$none" ] || exit 3`,
-        parse: ({ stdout, stderr, code }) => [stdout, stderr, code],
-      };
-      const both = withProcess('agent', told);
-      const { process, value } = both.parse(runIn(shell, both.sh));
-      expect(value).toEqual(['a\n\nb', 'why\n', 3]);
-      expect(process.state).toBe('inactive');
-    },
-  );
 
   it('image archives, and nothing else', () => {
     expect(ask(imageArchives(at('images')))).toEqual(

@@ -12,6 +12,7 @@ import { HistoryRecorder, type RecorderOptions } from '../../../src/k3s/history/
 import { RecordKeeper } from '../../../src/k3s/history/record-keeper.ts';
 import { loadCluster } from '../../../src/k3s/load/load-cluster.ts';
 import type { Answer } from '../../../src/ssh/connection.ts';
+import { inShell } from '../../kubernetes/api-with.ts';
 
 interface RunRequest extends Partial<NonNullable<RecorderOptions['applies']>> {
   readonly command?: 'up' | 'start';
@@ -36,8 +37,8 @@ export class Servers {
     lock: async () => {},
     failureOf: () => undefined,
     warn: (notice) => void this.warnings.push(notice),
-    ask: async (host, fact) => this.#query(host, fact),
-    askAgain: async (host, fact) => this.#query(host, fact),
+    ask: async (host, fact) => this.#query(host, inShell(fact)),
+    askAgain: async (host, fact) => this.#query(host, inShell(fact)),
     wait: async () => {},
     perform: async (host, actions) => {
       const last = actions.at(-1);

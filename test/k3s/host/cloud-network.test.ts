@@ -5,6 +5,7 @@ import type { ControlQuery, HostQuery } from '../../../src/engine/fact.ts';
 import { k3sCloudNetworkStep as step } from '../../../src/k3s/host/cloud-network.ts';
 import { writeProject } from '../../ansible/playbook/project.ts';
 import { answer } from '../../ansible/steps/answered.ts';
+import { inShell } from '../../kubernetes/api-with.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
 
 const newScript = '#!/bin/sh\n# INSTALL_K3S_EXEC\n';
@@ -17,7 +18,7 @@ async function outcome(system: string, vars: Record<string, unknown> = {}, said 
   const host = (await nodesOf({ servers: ['s1'], agents: [], vars }))('s1');
   const queries = step.look({}, host);
   const observed = {
-    network: (queries.network as HostQuery<never>).fact.parse(answer(said)),
+    network: inShell((queries.network as HostQuery<never>).fact).parse(answer(said)),
     facts: parseHostFacts(answer(`===os\n${os}\n===uname\nx86_64\n`)),
     isCheckedByScript: await (queries.isCheckedByScript as ControlQuery<boolean>).fact.read(),
   };

@@ -6,6 +6,7 @@ import { noTraces } from '../../../src/k3s/facts/traces.ts';
 import { k3sRunningStep } from '../../../src/k3s/node/start-stop-restart.ts';
 import { k3sAbsentStep } from '../../../src/k3s/removal/absent.ts';
 import type { Answer } from '../../../src/ssh/connection.ts';
+import { inShell } from '../../kubernetes/api-with.ts';
 import { type AnyPlan, actionsIn, decided, nodesOf } from '../rules/inventory-of.ts';
 import { noConfigFiles, plainInstallation, stopped } from '../rules/seen-of.ts';
 import { MovedRoot } from './moved-root.ts';
@@ -82,7 +83,7 @@ test('a runtime that is down is named with the command, and prevents no reset', 
   expect(runFirst(plan, root).code).toBe(0);
   const check = plan.verdict === 'change' ? plan.impact?.at(-1) : undefined;
   const query = check?.queries.isReachable as HostQuery<boolean>;
-  expect(check?.assess({ isReachable: root.ask(query.fact) }).warnings).toMatchObject([
+  expect(check?.assess({ isReachable: root.ask(inShell(query.fact)) }).warnings).toMatchObject([
     { code: 'RUNTIME_UNREACHABLE', fix: expect.stringContaining('xargs -r docker') },
   ]);
 });

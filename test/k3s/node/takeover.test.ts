@@ -20,6 +20,7 @@ import { editedAssignments } from '../../../src/k3s/rules/unit-edits.ts';
 import { parseVersion } from '../../../src/k3s/rules/version.ts';
 import { approvalInputs } from '../../../src/k3s/up/up.ts';
 import { emptyFolder } from '../../cli/run-fleet.ts';
+import { inShell } from '../../kubernetes/api-with.ts';
 import { type AnyPlan, decided, password, writtenBy } from '../rules/inventory-of.ts';
 import { member, newTokenFacts, noData, running } from '../rules/seen-of.ts';
 import { type Files, hostWithUnit, service } from './host-with-unit.ts';
@@ -229,7 +230,9 @@ test('an unmanaged registries.yaml is not replaced unannounced', async () => {
   const text = 'mirrors: {docker.io: {endpoint: [https://mirror.example.org]}}';
   const root = new MovedRoot({ [registriesPath]: text });
   const queries = Object.entries(fileTargetQueries(registriesPath));
-  const file = Object.fromEntries(queries.map(([name, { fact }]) => [name, root.ask<unknown>(fact)]));
+  const file = Object.fromEntries(
+    queries.map(([name, { fact }]) => [name, root.ask(inShell<unknown>(fact))]),
+  );
   const planWith = async (vars: object): Promise<AnyPlan> =>
     decided(k3sRegistriesStep, { ...file, inUse: running, written: new Map() }, await hostWith(vars));
   expect(await planWith({ embedded_registry: true })).toMatchObject({ dangers: [{ kind: 'removes' }] });

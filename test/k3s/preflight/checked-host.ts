@@ -16,6 +16,7 @@ import type { Finding } from '../../../src/k3s/preflight/finding.ts';
 import { queriesOf, runChecks } from '../../../src/k3s/preflight/run-checks.ts';
 import { parseVersion } from '../../../src/k3s/rules/version.ts';
 import { runIn } from '../../ansible/steps/here.ts';
+import { inShell } from '../../kubernetes/api-with.ts';
 import type { Nodes } from '../rules/inventory-of.ts';
 import { stopped } from '../rules/seen-of.ts';
 
@@ -131,7 +132,7 @@ export async function findingsOf(
 export function factNamed(name: string, host: HostView): Fact<unknown> {
   const query = queriesOf(allChecks).get(name);
   if (query === undefined || 'onControl' in query) throw new Error(`no check queries ${name} on hosts`);
-  return factOf(query, host);
+  return inShell(factOf(query, host));
 }
 
 export interface CheckedHost extends Nodes {

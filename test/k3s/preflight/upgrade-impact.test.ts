@@ -14,6 +14,7 @@ import { upgradeControllerCheck } from '../../../src/k3s/preflight/upgrade-contr
 import { k3sUpgradePathStep } from '../../../src/k3s/preflight/upgrade-path.ts';
 import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
 import { assessed } from '../../engine/assessed.ts';
+import { inShell } from '../../kubernetes/api-with.ts';
 import { decided, type Nodes, nodesOf } from '../rules/inventory-of.ts';
 import { member, noConfigFiles, serverNode } from '../rules/seen-of.ts';
 
@@ -133,10 +134,10 @@ test.each([
   const checks = containerdTemplateChecks(node, from, to);
   const query = checks[0]?.queries.template;
   if (query?.of !== 'host') throw new Error('the host is not queried');
-  const { stdout, stderr } = spawnSync('sh', ['-c', query.fact.sh.text], { encoding: 'utf8' });
-  expect(assessed(checks, { template: query.fact.parse({ stdout, stderr, code: 0 }) }).join()).toMatch(
-    expected,
-  );
+  const { stdout, stderr } = spawnSync('sh', ['-c', inShell(query.fact).sh.text], { encoding: 'utf8' });
+  expect(
+    assessed(checks, { template: inShell(query.fact).parse({ stdout, stderr, code: 0 }) }).join(),
+  ).toMatch(expected);
 });
 
 test.each<[Partial<GatewayCrd>, string, readonly string[], RegExp]>([

@@ -12,6 +12,7 @@ import { Secret } from '../../../src/core/secret.ts';
 import { sh } from '../../../src/core/shell.ts';
 import type { Upload } from '../../../src/engine/action.ts';
 import type { HostSession } from '../../../src/engine/hosts/host-session.ts';
+import { noFence } from '../../../src/engine/locks/fence.ts';
 import { deliverFile } from '../../../src/engine/transfer/delivery.ts';
 import { stagedBeside } from '../../../src/engine/transfer/upload-script.ts';
 import { fetchSnapshot, pathIn } from '../../../src/k3s/snapshots/download.ts';
@@ -172,7 +173,7 @@ describe('an encrypted snapshot', () => {
       source,
       60_000,
       { progress: () => {}, waiting: () => {}, message: () => {} },
-      (send) => send({ around: (script) => script, check: sh`:` }),
+      (send) => send(noFence),
     );
     expect(snapshot.equals(readFileSync(path))).toBe(true);
     expect(read).toHaveBeenCalledOnce();

@@ -15,6 +15,7 @@ import { rolloutRecord } from '../../../src/k3s/workloads/facts/rollout-record.t
 import { changedNodes, whyNotChange } from '../../../src/k3s/workloads/gate-state.ts';
 import { type GateOptions, WorkloadGate } from '../../../src/k3s/workloads/workload-gate.ts';
 import { answering } from '../../engine/answering-host.ts';
+import { inShell } from '../../kubernetes/api-with.ts';
 import {
   answerOf,
   app,
@@ -66,8 +67,8 @@ class Cluster {
     const ask: RolloutRun['ask'] = async (host, fact) => {
       if (this.off.has(host)) return undefined;
       if (fact.key === rolloutRecord.key)
-        return fact.parse({ stdout: this.files.get(host) ?? 'absent\n', stderr: '', code: 0 });
-      return fact.parse(
+        return inShell(fact).parse({ stdout: this.files.get(host) ?? 'absent\n', stderr: '', code: 0 });
+      return inShell(fact).parse(
         this.objects === undefined
           ? { stdout: 'ended 1\n', stderr: 'refused', code: 0 }
           : answerOf(this.objects),

@@ -21,6 +21,7 @@ import { nodeReading } from '../../../../src/k3s/workloads/facts/node-health.ts'
 import { newestRecord, rolloutRecord } from '../../../../src/k3s/workloads/facts/rollout-record.ts';
 import { type CheckState, checkNode, pressureWatchS } from '../../../../src/k3s/workloads/node-check.ts';
 import { WorkloadGate } from '../../../../src/k3s/workloads/workload-gate.ts';
+import { inShell } from '../../../kubernetes/api-with.ts';
 import { answerOf } from '../../workloads/objects.ts';
 import { await_, work } from './engine.ts';
 import type { Kubelets } from './kubelets.ts';
@@ -227,7 +228,7 @@ export class GatedRun implements RolloutRun {
     );
   }
 
-  readonly ask: RolloutRun['ask'] = async (host, fact) => this.#query(host, fact);
+  readonly ask: RolloutRun['ask'] = async (host, fact) => this.#query(host, inShell(fact));
   readonly askAgain = this.ask;
   readonly failureOf = (host: string) => this.#failures.get(host);
   readonly warn = () => {};
@@ -245,7 +246,7 @@ export class GatedRun implements RolloutRun {
 
   async wait({ wait, askedOn }: WaveGate): Promise<void> {
     const deadline = performance.now() + wait.deadlineMs;
-    while (wait.holds(this.#query(askedOn, wait.fact)) !== true) {
+    while (wait.holds(this.#query(askedOn, inShell(wait.fact))) !== true) {
       this.#live();
       if (performance.now() >= deadline) return timedOut(wait);
       vi.advanceTimersByTime(pollMs);

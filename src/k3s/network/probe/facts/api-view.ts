@@ -2,7 +2,7 @@ import { isIP } from 'node:net';
 import { linesOf } from '../../../../ansible/facts/answer-lines.ts';
 import { lines, type ShellScript, sh } from '../../../../core/shell.ts';
 import type { Fact } from '../../../../engine/fact.ts';
-import { apiGet } from '../../../facts/api-get.ts';
+import { apiGet, requireStarted } from '../../../facts/api-get.ts';
 import {
   annotation,
   identity,
@@ -12,7 +12,6 @@ import {
   type RowOf,
   stringAt,
 } from '../../../facts/kubectl-get.ts';
-import { requireStarted } from '../../../facts/nodes.ts';
 
 /** What the API server knows about the pod network, and its own way to the kubelets. */
 
