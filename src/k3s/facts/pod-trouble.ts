@@ -1,6 +1,7 @@
-import { secondsOf } from './kubectl-get.ts';
+import { type ApiObject, type Condition, conditionOf, secondsOf } from '../../kubernetes/api-object.ts';
 
 interface ObservedPod {
+  /** A `PodStatus`. */
   readonly status: object;
   /** Seconds since 1970. */
   readonly madeAtS: number;
@@ -19,11 +20,15 @@ export interface PodTrouble {
 
 interface Ended {
   readonly exitCode?: number;
+  readonly startedAt?: string;
   readonly finishedAt?: string;
   readonly reason?: string;
 }
 
 interface Container {
+  readonly name?: string;
+  readonly ready?: boolean;
+  readonly containerID?: string;
   readonly image?: string;
   readonly restartCount?: number;
   readonly state?: {
@@ -34,14 +39,17 @@ interface Container {
   readonly lastState?: { readonly terminated?: Ended };
 }
 
-interface PodStatus {
+export interface PodStatus {
   readonly phase?: string;
   readonly reason?: string;
   readonly message?: string;
-  readonly conditions?: readonly Readonly<Record<string, string>>[];
+  readonly nominatedNodeName?: string;
+  readonly conditions?: readonly Condition[];
   readonly initContainerStatuses?: readonly Container[];
   readonly containerStatuses?: readonly Container[];
 }
+
+export type PodObject<Spec = unknown> = ApiObject<Spec & { readonly nodeName?: string }, PodStatus>;
 
 /** A restarted container counts as healthy after this time: most broken containers exit sooner. */
 export const stableAfterS = 20;
@@ -64,8 +72,7 @@ const pullProblems: ReadonlySet<string | undefined> = new Set([
 /** `undefined` for a pod that runs. */
 export function podTrouble(pod: ObservedPod, nowS: number): PodTrouble | undefined {
   const status = pod.status as PodStatus;
-  const condition = (type: string): Readonly<Record<string, string>> | undefined =>
-    status.conditions?.find((one) => one.type === type);
+  const condition = (type: string): Condition | undefined => conditionOf(status.conditions, type);
   const since = (from: number | undefined): number => Math.max(0, nowS - (from ?? pod.madeAtS));
   const problem = (reason: string): PodTrouble => ({ reason, isError: true, forS: since(undefined) });
 
@@ -121,7 +128,7 @@ export function podTrouble(pod: ObservedPod, nowS: number): PodTrouble | undefin
 }
 
 /** Why a pod without errors is still pending. The scheduler assigns no node before its volumes are provisioned. */
-function pendingReason(pod: ObservedPod, sandbox: Readonly<Record<string, string>> | undefined): string {
+function pendingReason(pod: ObservedPod, sandbox: Condition | undefined): string {
   if (pod.nodeName === '') return 'it waits for a node or for its volumes';
   if (pod.lastEvent !== undefined) return `it has not started: ${pod.lastEvent}`;
   return sandbox?.status === 'False' ? 'it waits for its volumes or its network' : 'it is starting';
