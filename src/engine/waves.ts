@@ -1,5 +1,5 @@
 import type { FleetError } from '../core/errors.ts';
-import type { Remove, Run, Wait, Write } from './action.ts';
+import type { Remove, Request, Run, Wait, Write } from './action.ts';
 import type { Danger } from './danger.ts';
 import type { AnyFact, ControlFact, FactReader } from './fact.ts';
 import type { Host } from './fleet.ts';
@@ -166,8 +166,14 @@ export interface RolloutRun extends FactReader {
   warn(notice: Notice, key?: string): void;
   /** Takes the locks of the cluster, which does not count as a change. @throws FleetError LOCKED */
   lock(): Promise<void>;
-  /** Locks a host, and acts on it as root. The actions must be idempotent. @returns the first error, including LOCKED */
-  perform(host: string, actions: readonly (Run | Write | Remove)[]): Promise<FleetError | undefined>;
+  /**
+   * Locks a host, and acts on it as root. The actions must be idempotent. Requests are sent after the others.
+   * @returns the first error, including LOCKED
+   */
+  perform(
+    host: string,
+    actions: readonly (Run | Write | Remove | Request)[],
+  ): Promise<FleetError | undefined>;
   /** @throws FleetError why the gate has not opened */
   wait(gate: WaveGate): Promise<void>;
   /** Reports a wait that asks several hosts. @returns the function that reports its end */

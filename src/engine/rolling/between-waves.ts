@@ -1,9 +1,10 @@
 import type { FleetError } from '../../core/errors.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import type { Answer } from '../../ssh/connection.ts';
-import type { Remove, Run, Wait, Write } from '../action.ts';
+import type { Remove, Request, Run, Wait, Write } from '../action.ts';
 import { scriptOf } from '../actions/action-script.ts';
 import { commandFailed } from '../actions/action-text.ts';
+import { requestError, sendWrites } from '../actions/requests.ts';
 import type { AnyFact } from '../fact.ts';
 import { storeWaitResult, waitUntilHolds } from '../facts/wait.ts';
 import { valueIn } from '../hosts/fact-store.ts';
@@ -64,17 +65,24 @@ export class BetweenWaves implements RolloutRun {
     return this.context.locks.acquireLeaders();
   }
 
-  async perform(host: string, actions: readonly (Run | Write | Remove)[]): Promise<FleetError | undefined> {
+  async perform(
+    host: string,
+    actions: readonly (Run | Write | Remove | Request)[],
+  ): Promise<FleetError | undefined> {
     const unreachable = this.#whyUnreachable(host);
     if (unreachable !== undefined) return unreachable;
     const session = this.context.sessionOf(host, asRoot);
     try {
       await this.context.beforeChange(session);
-      const answers = await this.#send(session, actions);
-      return actions.flatMap((action, index) => {
+      const scripted = actions.filter((action) => action.kind !== 'request');
+      const answers = await this.#send(session, scripted);
+      const errors = scripted.map((action, index) => {
         const answer = answers[index];
-        return answer === undefined || answer.code === 0 ? [] : commandFailed(action, answer);
-      })[0];
+        return answer === undefined || answer.code === 0 ? undefined : commandFailed(action, answer);
+      });
+      for (const { what, writes, kubeconfig } of actions.filter((action) => action.kind === 'request'))
+        errors.push(requestError(what, await sendWrites(this.context.locks, session, writes, kubeconfig)));
+      return errors.find((error) => error !== undefined);
     } catch (thrown) {
       return asHostError(thrown, host);
     } finally {

@@ -2,7 +2,8 @@ import { awakeMs } from '../../core/awake-clock.ts';
 import type { DeclaredProblem } from '../../core/declare-error.ts';
 import type { ShellScript } from '../../core/shell.ts';
 import { type Delay, type Wait, waitUntil } from '../../engine/action.ts';
-import type { Fact } from '../../engine/fact.ts';
+import type { AnyFact } from '../../engine/fact.ts';
+import type { ApiWrites, WriteResult } from '../../kubernetes/api-write.ts';
 import type { Answer } from '../../ssh/connection.ts';
 
 export interface Poll<Reading> {
@@ -11,6 +12,8 @@ export interface Poll<Reading> {
   readonly elapsedS: number;
   /** The output of the last decision's script. */
   readonly answer?: Answer | undefined;
+  /** Of the last decision's writes. One that is missing was not sent. */
+  readonly results?: readonly WriteResult[] | undefined;
   /** While there is one, a pod that does not start is no evidence. */
   readonly delay?: Delay | undefined;
 }
@@ -21,6 +24,8 @@ export interface Decision<State> {
   readonly waitsFor?: string | undefined;
   /** Runs before the next poll. */
   readonly script?: ShellScript | undefined;
+  /** Sent before the next poll. */
+  readonly writes?: ApiWrites | undefined;
   /** The deadline starts again whenever this number grows. */
   readonly progress?: number;
   readonly nextPollInMs?: number;
@@ -30,7 +35,7 @@ export interface Decision<State> {
 
 interface Controller<State, Reading>
   extends Pick<Wait, 'what' | 'host' | 'actsOn' | 'deadlineMs' | 'undo' | 'isOptional' | 'delay'> {
-  readonly fact: Fact<Reading>;
+  readonly fact: AnyFact<Reading>;
   /** The host that its errors name: the server that is polled is not their cause. */
   readonly about: string;
   readonly initial: State;
@@ -49,6 +54,7 @@ export function controlledWait<State, Reading>({
 }: Controller<State, Reading>): Wait {
   let last: Decision<State> = { state: initial };
   let answer: Answer | undefined;
+  let results: readonly WriteResult[] | undefined;
   let startedAtMs: number | undefined;
   return waitUntil({
     ...wait,
@@ -56,12 +62,16 @@ export function controlledWait<State, Reading>({
     holds: (reading) => {
       startedAtMs ??= awakeMs();
       const elapsedS = (awakeMs() - startedAtMs) / 1000;
-      last = decide(last.state, { reading, answer, elapsedS, delay: wait.delay?.current });
+      last = decide(last.state, { reading, answer, results, elapsedS, delay: wait.delay?.current });
       answer = undefined;
+      results = undefined;
       return last.failure?.message ?? last.waitsFor ?? true;
     },
     hopeless: () => last.failure?.message,
-    retry: () => last.script,
+    retry: () => last.script ?? last.writes,
+    written: (sent) => {
+      results = sent;
+    },
     retried: (output) => {
       answer = output;
     },

@@ -92,7 +92,7 @@ class Cluster {
         for (const action of actions) {
           if (action.kind === 'write') this.files.set(host, String(action.content));
           else if (action.kind === 'remove') this.files.delete(host);
-          else this.scripts.push(action.script.text);
+          else this.scripts.push(action.kind === 'run' ? action.script.text : JSON.stringify(action.writes));
         }
         return undefined;
       },

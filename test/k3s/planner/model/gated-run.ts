@@ -239,7 +239,8 @@ export class GatedRun implements RolloutRun {
     for (const action of actions) {
       if (action.kind === 'write') this.cluster.records.set(host, String(action.content));
       else if (action.kind === 'remove') this.cluster.records.delete(host);
-      else if (action.script.text.includes('delete pods')) this.cluster.kubelets.testPods.clear();
+      else if (action.kind === 'run' && action.script.text.includes('delete pods'))
+        this.cluster.kubelets.testPods.clear();
     }
     return undefined;
   };
