@@ -226,6 +226,8 @@ export interface Wait {
   readonly undo?: ShellScript | ApiWrites | undefined;
   /** At the deadline the work continues instead of failing. */
   readonly isOptional?: boolean | undefined;
+  /** For a wait whose `retry` is its purpose: plans show and compare it like a `run` with this `what`. */
+  readonly does?: string;
   /** It only paces what the other actions do anyway, so plans that differ in it are equal. */
   readonly isPreparation?: true;
   /**

@@ -60,7 +60,7 @@ export class ApiReader {
 
   async #list<Item>(collection: Collection<Item>, watcher: Watcher | undefined): Promise<readonly Item[]> {
     const { path, pick, staysWatched } = collection;
-    if (watcher === undefined && !staysWatched)
+    if (collection.isNeverWatched || (watcher === undefined && !staysWatched))
       return [...(await listInPages(this.connection, collection)).items.values()];
     const key = `${staysWatched} ${path}`;
     const current = (): Watch<Item> | undefined => {

@@ -15,6 +15,8 @@ export interface Collection<Item> {
   readonly onlyMetadata?: true;
   /** For a large collection: its watch serves all readings of the run. Such a reading may lag some milliseconds behind a write. */
   readonly staysWatched?: true;
+  /** For readings of any number of collections: a watch occupies a stream, and a connection may have only 100. */
+  readonly isNeverWatched?: true;
 }
 
 export interface Listing<Item> {

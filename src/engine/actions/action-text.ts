@@ -16,7 +16,7 @@ export function describeAction(action: Action): string {
     case 'upload':
       return `send ${action.path}`;
     case 'wait':
-      return `wait up to ${Math.round(action.deadlineMs / 1000)} s for ${action.what}`;
+      return action.does ?? `wait up to ${Math.round(action.deadlineMs / 1000)} s for ${action.what}`;
     case 'reboot':
       return 'reboot';
     case 'save':

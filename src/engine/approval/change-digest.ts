@@ -96,6 +96,7 @@ function fieldsOf(action: Action): unknown {
     case 'upload':
       return [action.kind, action.path];
     case 'wait':
+      if (action.does !== undefined) return ['run', action.does, action.host];
       return [action.kind, action.what, action.deadlineMs];
     case 'pause':
       return [action.kind, action.prompt === undefined && action.durationMs];
