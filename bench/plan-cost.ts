@@ -67,7 +67,7 @@ export async function planCost(
   return `\n### Processor time of a plan of ${count} hosts\n\n${table(['on', 'plan', 'beside', 'ratio'], rows)}`;
 }
 
-async function usedDuring(
+export async function usedDuring(
   groups: readonly CpuOf[],
   work: () => Promise<void>,
 ): Promise<{ readonly cpuMs: readonly number[]; readonly wallMs: number }> {

@@ -17,6 +17,7 @@ import { checkoutOf } from './k3s-ansible.ts';
 import { neverWait } from './measure.ts';
 import { outage } from './outage.ts';
 import { planCost } from './plan-cost.ts';
+import { quietCommands } from './quiet-commands.ts';
 import { rerun } from './rerun.ts';
 import { rolloutQueries } from './rollout-queries.ts';
 import { slowLink } from './slow-link.ts';
@@ -32,7 +33,7 @@ const { values, positionals } = parseArgs({
     nodes: { type: 'string' },
     /** For `install`: how many of the nodes are servers. */
     servers: { type: 'string', default: '1' },
-    /** For `install`, `slow-link`, `rollout`, `rerun` and `hosts`: the `dist/fleet.js` of another build. */
+    /** For `install`, `slow-link`, `rollout`, `rerun`, `quiet` and `hosts`: the `dist/fleet.js` of another build. */
     beside: { type: 'string', multiple: true, default: [] },
     /** Of k3s-ansible: for `install`, `rerun` and `outage`. */
     checkout: { type: 'string' },
@@ -73,6 +74,9 @@ async function measured(part: string, workbench: Workbench): Promise<void> {
     case 'plan-cost':
       for (const count of counts([3])) say(await planCost(workbench, { count, rounds }));
       return;
+    case 'quiet':
+      say(await quietCommands(workbench, rounds));
+      return;
     case 'hosts':
       say(await clusterSize(workbench, { counts: counts([10, 100, 1000]), rounds }));
       return;
@@ -106,7 +110,7 @@ async function measured(part: string, workbench: Workbench): Promise<void> {
       return;
     default:
       throw new Error(
-        `unknown part ${part}; the parts are install, slow-link, rollout, startup, steps, plan-cost, hosts, rerun, outage, poll, inventories, clusters, status-all`,
+        `unknown part ${part}; the parts are install, slow-link, rollout, startup, steps, plan-cost, quiet, hosts, rerun, outage, poll, inventories, clusters, status-all`,
       );
   }
 }

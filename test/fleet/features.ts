@@ -42,7 +42,7 @@ export const features: Readonly<Record<string, Feature>> = {
     pages: ['firewalls'],
     tests: [...inUp('firewalls', 'virtual-firewalld'), 'k3s/host/firewall', 'k3s/host/closed-paths'],
   },
-  ssh: { pages: ['ssh'], tests: ['ssh/', 'cli/login.'] },
+  ssh: { pages: ['ssh'], tests: ['ssh/', 'kubernetes/', 'cli/login.'] },
   'api-address': { pages: ['api-address'], tests: [...inUp('api-vip'), ...inK3s('api-vip')] },
   services: {
     pages: ['services'],

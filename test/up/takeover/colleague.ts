@@ -125,14 +125,7 @@ export class Colleague {
     const variables = { ...variablesOf(this.settings), extra_manifests: ['takeover.yaml'] };
     for (const [name, value] of Object.entries(variables))
       inventory.setIn(['k3s_cluster', 'vars', name], value);
-    for (const relay of this.#relays) {
-      const { name, role, address } = relay.node;
-      inventory.setIn(['k3s_cluster', 'children', role, 'hosts', name], {
-        ansible_host: address,
-        ansible_port: await relay.listen(),
-        ansible_ssh_extra_args: `-o HostName=127.0.0.1 -o HostKeyAlias=${address}`,
-      });
-    }
+    for (const relay of this.#relays) await relay.enterInto(inventory);
     await writeFile(path.join(this.cli.folder, this.cli.inventory), String(inventory));
     await writeFile(path.join(this.cli.folder, 'takeover.yaml'), manifestOf(this.settings));
   }

@@ -44,6 +44,22 @@ kubectl) real=/opt/k3s-stand-in/kubectl.real ;;
 esac
 [ -n "${SSH_CLIENT-}" ] || exec "$real" "$@"
 
+# The relay for writes is a running action, whose cat copies to the socket of the API. Each large piece counts as a command: the small
+# ones are HTTP/2's own.
+if [ "$program" = cat ]; then
+  # shellcheck disable=SC3013
+  { [ /proc/self/fd/1 -ef /proc/self/fd/3 ] && grep -qs "^0 $PPID " /run/fleet/runs/*.action; } || exec "$real" "$@"
+  piece=/run/fleet-piece.$$
+  while dd bs=65536 count=1 of="$piece" status=none && [ -s "$piece" ]; do
+    if [ "$(wc -c < "$piece")" -gt 100 ]; then
+      IFS='. ' read -r seconds hundredths _ < /proc/uptime
+      record command "$seconds$hundredths a request to the API"
+    fi
+    "$real" "$piece" || exit
+  done
+  exit
+fi
+
 # Taking a lock renames its heartbeat, so that a new owner is seen at once.
 owner=
 { read -r owner < /run/fleet/lock/owner; } 2> /dev/null

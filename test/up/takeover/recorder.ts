@@ -10,7 +10,7 @@ import type { Entry, NodeRecord, TestRecord } from './history.ts';
 
 /** Shell code that makes a node with the recorder's mounts record its history. */
 export const startRecording = `set -e
-for program in mv rm systemctl; do ln -s /mnt/record.sh /usr/local/sbin/$program; done
+for program in cat mv rm systemctl; do ln -s /mnt/record.sh /usr/local/sbin/$program; done
 mv /opt/k3s-stand-in/kubectl /opt/k3s-stand-in/kubectl.real
 ln -s /mnt/record.sh /opt/k3s-stand-in/kubectl
 for unit in k3s k3s-agent; do

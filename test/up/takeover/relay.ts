@@ -1,6 +1,7 @@
-/** A TCP relay on loopback to the sshd of one node, with which a test cuts one run off. */
+/** A TCP relay on loopback to the sshd of one node, with which a test cuts one run off, or makes its link long. */
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
+import type { Document } from 'yaml';
 import type { FakeNode } from '../../fleet/nodes.ts';
 
 /** `stall` holds all bytes back and delivers them later, as TCP does after a short outage. `drop` closes every connection. */
@@ -12,16 +13,30 @@ export class Relay {
   readonly #held: (() => void)[] = [];
   #state: LinkState = 'open';
 
-  /** @param onConnected gets the client port that the node sees */
+  /**
+   * @param onConnected gets the client port that the node sees
+   * @param delayMs in each direction
+   */
   constructor(
     readonly node: FakeNode,
     private readonly onConnected: (clientPort: number) => void,
+    private readonly delayMs = 0,
   ) {}
 
   /** @returns the port */
   async listen(): Promise<number> {
     await once(this.#server.listen(0, '127.0.0.1'), 'listening');
     return (this.#server.address() as AddressInfo).port;
+  }
+
+  /** Begins to listen, and makes the node's host in an inventory connect through it. */
+  async enterInto(inventory: Document): Promise<void> {
+    const { name, role, address } = this.node;
+    inventory.setIn(['k3s_cluster', 'children', role, 'hosts', name], {
+      ansible_host: address,
+      ansible_port: await this.listen(),
+      ansible_ssh_extra_args: `-o HostName=127.0.0.1 -o HostKeyAlias=${address}`,
+    });
   }
 
   set(state: LinkState): void {
@@ -49,6 +64,7 @@ export class Relay {
   #forward(from: Socket, to: Socket): void {
     const send = (deliver: () => void): void => {
       if (this.#state === 'stall') this.#held.push(deliver);
+      else if (this.delayMs > 0) setTimeout(deliver, this.delayMs);
       else deliver();
     };
     this.#sockets.add(from);
