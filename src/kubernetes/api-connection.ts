@@ -100,7 +100,9 @@ export class ApiConnection {
       return await responseOf(stream);
     } catch (error) {
       if (late.signal.aborted)
-        throw new ApiFailure(`the API has not answered within ${Math.round(deadlineMs / 1000)} s`);
+        throw new ApiFailure(`the API has not answered within ${Math.round(deadlineMs / 1000)} s`, {
+          reasons: ['Timeout'],
+        });
       if (isRepeated || this.#relay === undefined) {
         const cause = relay.isUsable ? undefined : await endOf(relay);
         throw cause ?? new ApiFailure(`the API has ended the request: ${(error as Error).message}`);

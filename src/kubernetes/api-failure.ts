@@ -10,7 +10,7 @@ interface Status {
 interface Details {
   /** The HTTP status; `undefined` if the API has not answered. */
   readonly status?: number;
-  /** The reason of the Status, such as `NotFound`, and then those of its causes. */
+  /** The reason of the Status, such as `NotFound`, and then those of its causes. `Timeout` also if the request's deadline has passed. */
   readonly reasons?: readonly string[];
   /** The output of a relay that has ended before the API answered. */
   readonly relay?: Answer;

@@ -9,7 +9,7 @@ const ofK3s = ['iptables*', 'ip6tables*', 'xtables-*', 'ps'];
 
 /** Shell code that deletes all programs of a Debian node that docs/machines.md does not ask for. */
 export function keepOnlyListedPrograms(...more: readonly string[]): string {
-  const listed = [...Object.values(nodePrograms).flat(), 'ip'];
+  const listed = [...Object.values(nodePrograms).flat(), 'ip', 'bash'];
   const kept = [...listed, ...system, ...(realReleases() === undefined ? [] : ofK3s), ...more];
   return `sed -i 's,/bin/bash$,/bin/sh,' /etc/passwd
 set --

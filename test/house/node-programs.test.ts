@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import { withSbin } from '../../src/ansible/facts/sbin.ts';
 import { missingPrograms } from '../../src/k3s/preflight/facts/missing-programs.ts';
-import { nodePrograms } from '../../src/k3s/preflight/rules/node-programs.ts';
+import { nodePrograms, relayPrograms } from '../../src/k3s/preflight/rules/node-programs.ts';
 import { nodeScripts, probeScripts } from './node-scripts.ts';
 
 /** Programs that some minimal installation of RHEL, Fedora, SUSE, Debian, Arch or Alpine lacks. */
@@ -76,6 +76,6 @@ test('the manual lists the programs that the preflight checks look for', () => {
   const page = readFileSync(resolve(import.meta.dirname, '../../docs/machines.md'), 'utf8');
   const [table = ''] = /^\| package \| programs \|\n(?:\|.*\n)+/m.exec(page) ?? [];
   expect([...table.matchAll(/`(\w+)`/g)].map(([, name]) => name).sort()).toEqual(
-    ['sh', 'ip', ...Object.values(nodePrograms).flat()].sort(),
+    ['sh', 'ip', ...relayPrograms, ...Object.values(nodePrograms).flat()].sort(),
   );
 });

@@ -1,34 +1,38 @@
-import { sh } from '../../core/shell.ts';
-import type { Fact } from '../../engine/fact.ts';
-import { identity, kubectlGet, ObjectTable } from './kubectl-get.ts';
+import type { ApiFact } from '../../engine/fact.ts';
+import { type ApiObject, apiPath } from '../../kubernetes/api-object.ts';
 
-/** Maps each workload that techno-tim's playbook installs without a HelmChart to fleet's equivalent chart. */
-const services: Readonly<Record<string, string>> = {
-  'DaemonSet metallb-system speaker': 'metallb',
+/** The workloads that techno-tim's playbook installs without a HelmChart, each with fleet's equivalent chart. */
+const services = [
+  { resource: 'daemonsets', namespace: 'metallb-system', name: 'speaker', chart: 'metallb' },
   // kube-vip's cloud provider assigns LoadBalancer IPs, like MetalLB.
-  'Deployment kube-system kube-vip-cloud-provider': 'metallb',
-  'Deployment tigera-operator tigera-operator': 'calico',
-  'DaemonSet kube-system cilium': 'cilium',
-};
+  { resource: 'deployments', namespace: 'kube-system', name: 'kube-vip-cloud-provider', chart: 'metallb' },
+  { resource: 'deployments', namespace: 'tigera-operator', name: 'tigera-operator', chart: 'calico' },
+  { resource: 'daemonsets', namespace: 'kube-system', name: 'cilium', chart: 'cilium' },
+] as const;
 
-const workloads = new ObjectTable(identity, 'workload');
-const helmCharts = new ObjectTable({ name: identity.name }, 'chart');
+const chartNames = {
+  path: apiPath('helm.cattle.io/v1', 'helmcharts'),
+  pick: ({ metadata }: ApiObject): string => metadata.name,
+  onlyMetadata: true,
+} as const;
 
 /**
  * The charts for which the cluster already has an equivalent workload that fleet did not install. Empty if the API is
  * unreachable, because no chart is installed then either.
  */
-export const playbookServices: Fact<readonly string[]> = {
+export const playbookServices: ApiFact<readonly string[]> = {
   key: 'kubernetes:playbook-services',
-  sh: sh`${kubectlGet('daemonsets.apps,deployments.apps')} -A ${workloads.output} 2> /dev/null
-${kubectlGet('helmcharts.helm.cattle.io')} -A ${helmCharts.output} 2> /dev/null; true`,
-  parse: ({ stdout }) => {
-    const charts = helmCharts.rows(stdout).map(({ name }) => name);
-    const found = workloads
-      .rows(stdout)
-      .flatMap(({ kind, namespace, name }) => services[`${kind} ${namespace} ${name}`] ?? []);
+  read: async (api) => {
+    const [charts = [], ...workloads] = await Promise.all([
+      api.listIfServed(chartNames),
+      ...services.map(({ resource, namespace, name }) =>
+        api.get(apiPath('apps/v1', resource, { namespace, name }), { onlyMetadata: true }),
+      ),
+    ]);
+    const found = services.flatMap(({ chart }, index) => (workloads[index] === undefined ? [] : chart));
     return [...new Set(found)].filter((name) => !charts.includes(name));
   },
+  unavailable: () => [],
   volatile: true,
 };
 

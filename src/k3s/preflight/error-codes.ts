@@ -482,6 +482,13 @@ export const gatewayCrdsTakenOver = declareError('GATEWAY_CRDS', {
   example: { version: 'v1.37.2+k3s1', owners: ['the Helm release envoy-gateway-system/eg'] },
 });
 
+export const gatewayCrdsUnlisted = gatewayCrdsTakenOver.variant({
+  message: ({ version, reason }: { version: string; reason: string }) =>
+    `the add-on gateway-api-crd of ${version} takes over the Gateway API CRDs, and the API has not listed them: ${reason}`,
+  fix: 'Run the command again when the API answers.',
+  example: { version: 'v1.37.2+k3s1', reason: 'the API has not answered within 30 s' },
+});
+
 const maxListedObjects = 30;
 const adaptRoutes =
   'Before the upgrade, move the objects to traefik.io/v1alpha1, and rewrite their rules or set core.defaultRuleSyntax: v2 in the values of Traefik (see docs/upgrades.md#traefik).';
@@ -497,6 +504,13 @@ export const traefikRoutesUnserved = declareError('TRAEFIK_ROUTES', {
     version: 'v1.32.3+k3s1',
     objects: ['IngressRoute shop/web (the API group traefik.containo.us is now traefik.io)'],
   },
+});
+
+export const traefikRoutesUnlisted = traefikRoutesUnserved.variant({
+  message: ({ version, reason }: { version: string; reason: string }) =>
+    `${version} replaces Traefik 2 with Traefik 3, and the API has not listed the routes: ${reason}`,
+  fix: 'Run the command again when the API answers.',
+  example: { version: 'v1.32.3+k3s1', reason: 'the API has not answered within 30 s' },
 });
 
 interface ControllerPlan {

@@ -1,3 +1,4 @@
+import type { Problem } from '../../core/errors.ts';
 import { askEach } from '../../engine/fact.ts';
 import { type ImpactCheck, impactCheck } from '../../engine/impact.ts';
 import type { HostView } from '../../engine/step.ts';
@@ -7,8 +8,8 @@ import { k3sNode } from '../node/node.ts';
 import { inDataFolder } from '../node/queries.ts';
 import { disabledComponents, gatewayAddon, isSkipped } from '../rules/addons.ts';
 import type { K3sVersion } from '../rules/version.ts';
-import { gatewayCrdsTakenOver } from './error-codes.ts';
-import { type GatewayCrd, gatewayCrds } from './facts/gateway-crds.ts';
+import { gatewayCrdsTakenOver, gatewayCrdsUnlisted } from './error-codes.ts';
+import { type GatewayCrd, type GatewayCrds, gatewayCrds } from './facts/gateway-crds.ts';
 
 /**
  * Finds Gateway API CRDs that k3s did not install. Its chart overwrites them, even if Traefik is disabled.
@@ -34,13 +35,18 @@ export function gatewayCrdsCheck(
         !disabledComponents(config, extraArgs).has(gatewayAddon) && !isSkipped(`${gatewayAddon}.yaml`, files)
       );
     });
-    const owners = [...new Set((crds.get(server) ?? []).flatMap((crd) => otherOwner(crd) ?? []))];
-    if (!isApplied || owners.length === 0) return {};
-    const problems = [gatewayCrdsTakenOver({ version: desired.text, owners })];
+    const problems = isApplied ? problemsOf(crds.get(server) ?? [], desired.text) : [];
+    if (problems.length === 0) return {};
     return mayRefuse && !allowsTakeover(host, 'gateway-crds')
       ? { refusals: problems }
       : { warnings: problems };
   });
+}
+
+function problemsOf(crds: GatewayCrds, version: string): readonly Problem[] {
+  if ('unavailable' in crds) return [gatewayCrdsUnlisted({ version, reason: crds.unavailable })];
+  const owners = [...new Set(crds.flatMap((crd) => otherOwner(crd) ?? []))];
+  return owners.length === 0 ? [] : [gatewayCrdsTakenOver({ version, owners })];
 }
 
 function otherOwner({ release, releaseNamespace, addon, channel }: GatewayCrd): string | undefined {

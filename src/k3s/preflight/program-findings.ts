@@ -5,7 +5,7 @@ import type { CheckedHost } from './checked-host.ts';
 import { defineCheck } from './define-check.ts';
 import { missingPrograms } from './facts/missing-programs.ts';
 import { error, type Problem, warning } from './finding.ts';
-import { nodePrograms } from './rules/node-programs.ts';
+import { nodePrograms, relayPrograms } from './rules/node-programs.ts';
 
 /** Missing programs are errors on running nodes too: fleet would take the silence of its queries for an answer. */
 export const basicProgramsCheck = defineCheck({
@@ -25,6 +25,13 @@ export const basicProgramsCheck = defineCheck({
       const lacking = programs.filter((program) => missing.includes(program));
       if (lacking.length > 0) add(error, listed(lacking, 'or'), 'which fleet needs', `the package ${name}`);
     }
+    if (relayPrograms.every((program) => missing.includes(program)))
+      add(
+        error,
+        listed(relayPrograms, 'or'),
+        "which fleet needs to reach Kubernetes' API",
+        'the package bash',
+      );
     const use = gzipUse(observed);
     if (missing.includes('gzip') && use !== undefined)
       add(error, 'gzip', `which fleet needs ${use}`, 'the package gzip');

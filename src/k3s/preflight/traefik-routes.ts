@@ -1,4 +1,5 @@
 import { asDict } from '../../core/dict.ts';
+import type { Problem } from '../../core/errors.ts';
 import type { Secret } from '../../core/secret.ts';
 import { askControl, askEach } from '../../engine/fact.ts';
 import { type ImpactCheck, impactCheck } from '../../engine/impact.ts';
@@ -11,7 +12,7 @@ import { clusterCharts } from '../node/cluster-charts.ts';
 import { type K3sNodeView, k3sNode } from '../node/node.ts';
 import { disabledComponents, isSkipped } from '../rules/addons.ts';
 import type { K3sVersion } from '../rules/version.ts';
-import { traefikRoutesUnserved } from './error-codes.ts';
+import { traefikRoutesUnlisted, traefikRoutesUnserved } from './error-codes.ts';
 import { traefikObjects, traefikValues } from './facts/traefik-objects.ts';
 import { keyOf, type TraefikObject, unservedObjects } from './rules/traefik-3.ts';
 
@@ -33,24 +34,25 @@ export function traefikRoutesCheck(
     values: askEach([server], traefikValues),
     local: askControl(localManifests(settings.extraManifests, host)),
   };
+  const report = (problem: Problem) =>
+    mayRefuse && !inputOf(host, 'allow_removed_apis') ? { refusals: [problem] } : { warnings: [problem] };
   return impactCheck(queries, ({ addons, live, values, local }) => {
     const files = addons.get(server)?.files ?? [];
     const isPackaged = files.includes('traefik.yaml') && !isSkipped('traefik.yaml', files);
     if (!isPackaged || disabledComponents(config, extraArgs).has('traefik')) return {};
+    const listed = live.get(server) ?? [];
+    if ('unavailable' in listed)
+      return report(traefikRoutesUnlisted({ version: desired.text, reason: listed.unavailable }));
     const written = local.flatMap(({ content }) => objectsIn(content));
     // The manifests replace their objects in the same run.
-    const objects = new Map(
-      [...(live.get(server) ?? []), ...written].map((object) => [keyOf(object), object]),
-    );
+    const objects = new Map([...listed, ...written].map((object) => [keyOf(object), object]));
     const hasOldSyntax = /^[^#\n]*defaultRuleSyntax["']?\s*[:=]\s*["']?v2/im.test(
       String(desiredValues(node, written) ?? values.get(server)),
     );
     const unserved = unservedObjects([...objects.values()], hasOldSyntax ? 'v2' : 'v3');
-    if (unserved.length === 0) return {};
-    const problems = [traefikRoutesUnserved({ version: desired.text, objects: unserved })];
-    return mayRefuse && !inputOf(host, 'allow_removed_apis')
-      ? { refusals: problems }
-      : { warnings: problems };
+    return unserved.length === 0
+      ? {}
+      : report(traefikRoutesUnserved({ version: desired.text, objects: unserved }));
   });
 }
 

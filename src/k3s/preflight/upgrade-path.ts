@@ -1,10 +1,8 @@
-import { sh } from '../../core/shell.ts';
-import { askEach, type EachQuery, type Fact } from '../../engine/fact.ts';
+import { askEach, type EachQuery } from '../../engine/fact.ts';
 import { type ImpactCheck, impactCheck } from '../../engine/impact.ts';
 import { type HostView, type Notice, refuseWith, unchanged } from '../../engine/step.ts';
 import { installedBinary } from '../facts/binary.ts';
 import { etcdClusterMinor } from '../facts/etcd-history.ts';
-import { kubectlGet, onlyField, stringAt } from '../facts/kubectl-get.ts';
 import { k3sNodes } from '../facts/nodes.ts';
 import { askNodes, companions } from '../host/companions.ts';
 import { inputOf } from '../inventory/operation-inputs.ts';
@@ -21,15 +19,14 @@ import {
   unpreparedEtcdUpgrades,
 } from '../rules/etcd-path.ts';
 import { type FeatureName, gainsFeature } from '../rules/k3s-features.ts';
-import { binaryPath } from '../rules/paths.ts';
 import { isNewerThanKnown, newerVersionWarning } from '../rules/supported-releases.ts';
 import { compareVersions, type K3sVersion, parseVersion } from '../rules/version.ts';
-import { versionFilter } from '../rules/version-line.ts';
 import {
   etcdNeedsIntermediateVersion,
   traefikValuesOutdated,
   traefikValuesUnchecked,
 } from './error-codes.ts';
+import { hasTraefikValues } from './facts/traefik-objects.ts';
 import { gatewayCrdsCheck } from './gateway-crds.ts';
 import { traefikRoutesCheck } from './traefik-routes.ts';
 import { isHealthy } from './upgradable.ts';
@@ -180,21 +177,4 @@ function versionChangeCheck(
       ],
     };
   });
-}
-
-/**
- * Whether the cluster has a HelmChartConfig with values for Traefik. False on a server that already has the desired version: the query is
- * skipped there.
- * @param desired `v1.34.1+k3s1`; `undefined` if only the control node knows it
- * @see https://docs.k3s.io/add-ons/helm#customizing-packaged-components-with-helmchartconfig
- */
-export function hasTraefikValues(desired: string | undefined): Fact<boolean> {
-  return {
-    key: `k3s:traefik-values:${desired ?? ''}`,
-    sh: sh`if [ -x ${binaryPath} ] && [ "$(${binaryPath} --version 2> /dev/null | ${versionFilter})" != ${desired ?? 'unknown'} ]; then
-  [ -z "$(${kubectlGet('helmchartconfig')} traefik -n kube-system ${onlyField(stringAt('.spec.valuesContent', '.spec.values', '.spec.valuesSecrets'))} 2> /dev/null | tr -d ' ')" ] || echo yes
-fi; true`,
-    parse: ({ stdout }) => stdout.trim() === 'yes',
-    volatile: true,
-  };
 }

@@ -33,7 +33,6 @@ import { serverKubeconfig } from '../../../src/k3s/kubeconfig/facts/kubeconfig.t
 import { userKubectl } from '../../../src/k3s/kubeconfig/facts/user-kubectl.ts';
 import { hasFinishedStarting, mayBeReady } from '../../../src/k3s/node/facts/start-probes.ts';
 import { allowsCgroupV1 } from '../../../src/k3s/preflight/facts/cgroup-v1.ts';
-import { hasTraefikValues } from '../../../src/k3s/preflight/upgrade-path.ts';
 import { k3sLeftovers } from '../../../src/k3s/removal/leftovers.ts';
 import { serverAuthorities } from '../../../src/k3s/rotation/facts/authorities.ts';
 import { runIn, shells, standStill } from '../../ansible/steps/here.ts';
@@ -90,8 +89,6 @@ const facts: readonly Fact<unknown>[] = [
   serverKubeconfig,
   fileDigests(at('images')),
   fileDigests(at('missing')),
-  hasTraefikValues('v1.34.1+k3s1'),
-  hasTraefikValues(undefined),
   serverData(serverIn('etcd')),
   serverData(serverIn('left')),
   serverData(serverIn('sqlite')),

@@ -9,6 +9,9 @@ const compressing = (hasEtcd: boolean) => ({
 test.each<[readonly string[], Partial<TestHost>, RegExp]>([
   [['gzip', 'curl', 'wget'], {}, /^$/],
   [['find', 'xargs'], {}, /^error: it has no find or xargs, .* Install the package findutils\.$/],
+  [['bash'], {}, /^$/],
+  [['nc'], {}, /^$/],
+  [['bash', 'nc'], { name: 'a1' }, /^error: it has no bash or nc, .* Install the package bash\.$/],
   [['ip'], {}, /^warning: it has no ip,/],
   [['gzip'], { vars: { charts: ['longhorn'] } }, /^error: .*charts/],
   [['gzip'], { vars: { charts: ['longhorn'] }, name: 'a1' }, /^$/],

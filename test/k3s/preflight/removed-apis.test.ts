@@ -3,6 +3,7 @@ import { deprecatedRequests } from '../../../src/k3s/preflight/facts/deprecated-
 import { k3sRemovedApisStep } from '../../../src/k3s/preflight/removed-apis.ts';
 import { removedFor, replacementOf } from '../../../src/k3s/preflight/rules/removed-apis.ts';
 import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
+import { readFrom } from '../../kubernetes/api-with.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
 
 const v31 = mustParseVersion('v1.31.5+k3s1');
@@ -44,7 +45,16 @@ apiserver_requested_deprecated_apis{group="",removed_release="",resource="compon
 apiserver_requested_deprecated_apis{group="later.k8s.io",removed_release="1.37",resource="things",subresource="",version="v1beta1"} 1
 apiserver_requested_deprecated_apis{group="batch",removed_release="1.25",resource="cronjobs",subresource="",version="v1beta1"} 0
 `;
-const asked = deprecatedRequests('v1.32').parse({ stdout: metrics, stderr: '', code: 0 });
+const requestsOn = (installed: string) =>
+  readFrom({ '/metrics': metrics }, deprecatedRequests('v1.32'), () => ({ stdout: `x86_64\n${installed}` }));
+const asked = await requestsOn('k3s version v1.31.5+k3s1 (abc)');
+
+it.each(['k3s version v1.32.1+k3s1 (abc)', ''])(
+  'the metrics are not read on a server with "%s"',
+  async (installed) => {
+    expect(await requestsOn(installed)).toEqual([]);
+  },
+);
 
 describe('before an upgrade', () => {
   const decide = async (

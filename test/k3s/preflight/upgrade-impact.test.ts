@@ -5,7 +5,9 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { k3sNode } from '../../../src/k3s/node/node.ts';
 import { containerdTemplateChecks } from '../../../src/k3s/preflight/containerd-template.ts';
-import type { GatewayCrd } from '../../../src/k3s/preflight/facts/gateway-crds.ts';
+import { type GatewayCrd, gatewayCrds } from '../../../src/k3s/preflight/facts/gateway-crds.ts';
+import { hasTraefikValues, traefikObjects } from '../../../src/k3s/preflight/facts/traefik-objects.ts';
+import { upgradePlans } from '../../../src/k3s/preflight/facts/upgrade-plans.ts';
 import { gatewayCrdsCheck } from '../../../src/k3s/preflight/gateway-crds.ts';
 import { type TraefikObject, unservedObjects } from '../../../src/k3s/preflight/rules/traefik-3.ts';
 import { traefikRoutesCheck } from '../../../src/k3s/preflight/traefik-routes.ts';
@@ -14,11 +16,61 @@ import { upgradeControllerCheck } from '../../../src/k3s/preflight/upgrade-contr
 import { k3sUpgradePathStep } from '../../../src/k3s/preflight/upgrade-path.ts';
 import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
 import { assessed } from '../../engine/assessed.ts';
-import { inShell } from '../../kubernetes/api-with.ts';
+import { inShell, readFrom } from '../../kubernetes/api-with.ts';
 import { decided, type Nodes, nodesOf } from '../rules/inventory-of.ts';
 import { member, noConfigFiles, serverNode } from '../rules/seen-of.ts';
 
 const [from, to] = [mustParseVersion('v1.31.5+k3s1'), mustParseVersion('v1.32.5+k3s1')];
+
+describe('what is read of the cluster', () => {
+  test('the objects of all kinds of Traefik, except those of its own chart', async () => {
+    const [group, routes] = ['/apis/traefik.containo.us/v1alpha1', [{ match: 'Host(`a.t`)' }]];
+    const annotations = { 'meta.helm.sh/release-name': 'traefik' };
+    const served = {
+      '/apis/networking.k8s.io/v1/ingresses': [{ metadata: { namespace: 'shop', name: 'old' } }],
+      [group]: {
+        resources: ['ingressroutes', 'ingressroutes/status'].map((name) => ({ name, kind: 'IngressRoute' })),
+      },
+      [`${group}/ingressroutes`]: [
+        { metadata: { namespace: 'kube-system', name: 'dashboard', annotations } },
+        { metadata: { namespace: 'shop', name: 'web', annotations }, spec: { routes } },
+      ],
+    };
+    expect(await readFrom(served, traefikObjects)).toMatchObject([
+      { apiVersion: 'networking.k8s.io/v1', kind: 'Ingress', name: 'old' },
+      { apiVersion: 'traefik.containo.us/v1alpha1', kind: 'IngressRoute', name: 'web', spec: { routes } },
+    ]);
+  });
+
+  test.each([
+    [from, { valuesContent: 'a: 1' }, true],
+    [from, { valuesSecrets: [{ name: 'values' }] }, true],
+    [from, { valuesContent: ' ' }, false],
+    [to, { valuesContent: 'a: 1' }, false],
+  ])('whether Traefik has values: case %#', async ({ text }, spec, expected) => {
+    const served = { '/apis/helm.cattle.io/v1/namespaces/kube-system/helmchartconfigs/traefik': { spec } };
+    const binary = () => ({ stdout: `x86_64\nk3s version ${text} (abc)` });
+    expect(await readFrom(served, hasTraefikValues(to.text), binary)).toBe(expected);
+  });
+
+  test('CRDs that the API does not list are not taken for none', async () => {
+    const check = gatewayCrdsCheck((await nodesOf())('s1'), 's1', to, true);
+    expect(assessed([check], { addons: { files: [] }, crds: await readFrom({}, gatewayCrds) })).toHaveLength(
+      1,
+    );
+  });
+
+  test('Plans, if the cluster knows them', async () => {
+    const plan = {
+      metadata: { namespace: 'up', name: 'k3s' },
+      spec: { upgrade: { image: 'i' }, version: 'v' },
+    };
+    expect(await readFrom({ '/apis/upgrade.cattle.io/v1/plans': [plan] }, upgradePlans)).toEqual([
+      { namespace: 'up', name: 'k3s', image: 'i', version: 'v', channel: '' },
+    ]);
+    expect(await readFrom({}, upgradePlans)).toEqual([]);
+  });
+});
 
 describe('Traefik 3', () => {
   const object = (spec: TraefikObject['spec'], more: Partial<TraefikObject> = {}): TraefikObject => ({
@@ -84,6 +136,7 @@ describe('Traefik 3', () => {
     ['the default syntax v2', { values: 'core:\n  defaultRuleSyntax: v2' }, 0],
     ['that setting in a comment', { values: '# defaultRuleSyntax: v2' }, 1],
     ['a route that a manifest corrects', { local: [{ content: corrected }] }, 0],
+    ['routes that the API does not list', { live: { unavailable: 'forbidden' } }, 1],
     ['a Traefik that is not the packaged one', { addons: { files: [] } }, 0],
   ])('problems for %s', async (_case, results, count) => {
     const usual = {

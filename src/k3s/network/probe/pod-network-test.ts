@@ -75,15 +75,12 @@ export async function testPodNetwork(
 }
 
 class PodNetworkTest {
-  readonly #hosts: ReadonlyMap<string, TestedHost>;
   readonly #passed = new Map<string, Path>();
 
   constructor(
     private readonly reader: FactReader,
     private readonly request: TestRequest,
-  ) {
-    this.#hosts = new Map(request.hosts.map((host) => [host.name, host]));
-  }
+  ) {}
 
   /** One round trip to each host. */
   async observe(how: keyof FactReader): Promise<ObservedNetwork> {
@@ -94,7 +91,7 @@ class PodNetworkTest {
           reader[how](name, inUse(role, systemdDir)),
           reader.askAgain(name, attachment(dataFolder)),
           hasApi ? reader[how](name, k3sNodes) : undefined,
-          hasApi ? reader[how](name, dnsAddresses(dataFolder)) : undefined,
+          hasApi ? reader[how](name, dnsAddresses) : undefined,
         ]);
         const nodes = listed !== undefined && 'nodes' in listed ? listed.nodes : undefined;
         return { name, runs: service?.state === 'active', attached, nodes, dns };
@@ -159,8 +156,7 @@ class PodNetworkTest {
       const [{ from }] = own;
       const sent = own.filter(({ to }) => network.apiServers.includes(from) && network.members.has(to));
       const nodes = sent.map(({ to }) => network.members.get(to)?.node ?? '');
-      const fact = kubeletAnswers(this.#hosts.get(from)?.dataFolder ?? '', nodes);
-      const answers = sent.length === 0 ? [] : await this.reader.askAgain(from, fact);
+      const answers = sent.length === 0 ? [] : await this.reader.askAgain(from, kubeletAnswers(nodes));
       return own.map((path) => ({ path, kubelet: answers?.[sent.indexOf(path)] }));
     });
     const packets = paths.filter(({ kind }) => kind !== 'kubelet');
@@ -199,12 +195,12 @@ class PodNetworkTest {
     before: ObservedNetwork,
     attempts: readonly Attempt[],
   ): Promise<{ lost: readonly Attempt[]; doubts: readonly string[]; after: ObservedNetwork }> {
-    const server = this.#hosts.get(before.apiServers[0] ?? '');
+    const [server] = before.apiServers;
     const isNeeded = attempts.some(({ path, kubelet }) => path.kind !== 'kubelet' || kubelet?.end === 'lost');
     const [after, found] = isNeeded
       ? await Promise.all([
           this.observe('askAgain'),
-          server && this.reader.askAgain(server.name, excuses(server.dataFolder)),
+          server === undefined ? undefined : this.reader.askAgain(server, excuses),
         ])
       : [before, undefined];
     const evidence = { before, after, passed: this.#passed, excuses: found, downNodes: after.downNodes };

@@ -1,8 +1,5 @@
-import { type ShellScript, sh } from '../../../core/shell.ts';
-import { scaled } from '../../../core/timeout-factor.ts';
-import type { Fact } from '../../../engine/fact.ts';
-import { binaryPath, kubectl } from '../../rules/paths.ts';
-import { versionFilter } from '../../rules/version-line.ts';
+import type { ApiFact } from '../../../engine/fact.ts';
+import { installedBinary } from '../../facts/binary.ts';
 
 /** A deprecated API that clients have used since the API server started. */
 export interface DeprecatedRequest {
@@ -14,7 +11,8 @@ export interface DeprecatedRequest {
   readonly removedIn: number;
 }
 
-const metric = 'apiserver_requested_deprecated_apis';
+const samples = /^apiserver_requested_deprecated_apis\{(.*)\} (\S+)$/gm;
+const metricsDeadlineMs = 20_000;
 
 /**
  * The deprecated APIs that clients use, from a metric of the API server. Servers that already have the desired minor version are not
@@ -22,31 +20,25 @@ const metric = 'apiserver_requested_deprecated_apis';
  * @param desiredMinor `v1.34`; `undefined` if only the control node knows it
  * @see https://kubernetes.io/blog/2020/09/03/warnings/#metrics
  */
-export function deprecatedRequests(desiredMinor: string | undefined): Fact<readonly DeprecatedRequest[]> {
+export function deprecatedRequests(desiredMinor: string | undefined): ApiFact<readonly DeprecatedRequest[]> {
   return {
     key: `k3s:deprecated-requests:${desiredMinor ?? ''}`,
-    sh: metricsUnless(desiredMinor),
-    parse: ({ stdout }) =>
-      stdout.split('\n').flatMap((line): DeprecatedRequest[] => {
-        const [, labels, value] = /^[a-z_]+\{(.*)\} (\S+)$/.exec(line) ?? [];
-        if (labels === undefined || Number(value) === 0) return [];
-        const label = (name: string): string =>
-          new RegExp(`(?:^|,)${name}="([^"]*)"`).exec(labels)?.[1] ?? '';
-        const [, removedIn] = /^1\.(\d+)$/.exec(label('removed_release')) ?? [];
-        if (removedIn === undefined) return [];
-        const [group, version, resource] = [label('group'), label('version'), label('resource')];
-        return [{ group, version, resource, removedIn: Number(removedIn) }];
-      }),
+    read: async (api, onHost) => {
+      const { version } = await onHost(installedBinary);
+      if (version === undefined || `v${version.major}.${version.minor}` === desiredMinor) return [];
+      return requestsIn(await api.text('/metrics', metricsDeadlineMs));
+    },
+    unavailable: () => [],
     volatile: true,
   };
 }
 
-function metricsUnless(desiredMinor: string | undefined): ShellScript {
-  const versionPrefix = desiredMinor === undefined ? 'no version' : `${desiredMinor}.`;
-  return sh`if [ -x ${binaryPath} ]; then
-  case "$(${binaryPath} --version 2> /dev/null | ${versionFilter})" in
-    ${versionPrefix}*) ;;
-    *) ${kubectl} get --raw /metrics --request-timeout=${scaled(20)}s 2> /dev/null | sed -n ${`/^${metric}{/p`} ;;
-  esac
-fi; true`;
+function requestsIn(metrics: string): readonly DeprecatedRequest[] {
+  return [...metrics.matchAll(samples)].flatMap(([, labels = '', value]): DeprecatedRequest[] => {
+    const label = (name: string): string => new RegExp(`(?:^|,)${name}="([^"]*)"`).exec(labels)?.[1] ?? '';
+    const [, removedIn] = /^1\.(\d+)$/.exec(label('removed_release')) ?? [];
+    if (removedIn === undefined || Number(value) === 0) return [];
+    const [group, version, resource] = [label('group'), label('version'), label('resource')];
+    return [{ group, version, resource, removedIn: Number(removedIn) }];
+  });
 }

@@ -1,22 +1,35 @@
-import { sh } from '../../../core/shell.ts';
-import type { Fact } from '../../../engine/fact.ts';
-import { annotation, identity, kubectlGet, ObjectTable, type RowOf } from '../../facts/kubectl-get.ts';
+import type { ApiFact } from '../../../engine/fact.ts';
+import { type ApiObject, apiPath } from '../../../kubernetes/api-object.ts';
 
 const group = 'gateway.networking.k8s.io';
 
-const crds = new ObjectTable({
-  name: identity.name,
-  release: annotation('meta.helm.sh/release-name'),
-  releaseNamespace: annotation('meta.helm.sh/release-namespace'),
-  addon: annotation('objectset.rio.cattle.io/owner-name'),
-  channel: annotation(`${group}/channel`),
-});
+/** Missing annotations are empty. */
+export interface GatewayCrd {
+  readonly name: string;
+  readonly release: string;
+  readonly releaseNamespace: string;
+  readonly addon: string;
+  readonly channel: string;
+}
 
-export type GatewayCrd = RowOf<typeof crds>;
+export type GatewayCrds = readonly GatewayCrd[] | { readonly unavailable: string };
 
-export const gatewayCrds: Fact<readonly GatewayCrd[]> = {
+const path = apiPath('apiextensions.k8s.io/v1', 'customresourcedefinitions');
+
+export const gatewayCrds: ApiFact<GatewayCrds> = {
   key: 'k3s:gateway-crds',
-  sh: sh`${kubectlGet('customresourcedefinitions', 30)} ${crds.output}`,
-  parse: ({ stdout }) => crds.rows(stdout).filter(({ name }) => name.endsWith(`.${group}`)),
+  read: (api) => api.list({ path, pick: gatewayCrdOf, onlyMetadata: true }),
+  unavailable: ({ message }) => ({ unavailable: message }),
   volatile: true,
 };
+
+function gatewayCrdOf({ metadata: { name, annotations = {} } }: ApiObject): GatewayCrd | undefined {
+  if (!name.endsWith(`.${group}`)) return undefined;
+  return {
+    name,
+    release: annotations['meta.helm.sh/release-name'] ?? '',
+    releaseNamespace: annotations['meta.helm.sh/release-namespace'] ?? '',
+    addon: annotations['objectset.rio.cattle.io/owner-name'] ?? '',
+    channel: annotations[`${group}/channel`] ?? '',
+  };
+}

@@ -1,55 +1,98 @@
-import { sh } from '../../../core/shell.ts';
-import type { Fact } from '../../../engine/fact.ts';
-import {
-  annotation,
-  identity,
-  jsonAt,
-  kubectlGet,
-  ObjectTable,
-  onlyField,
-  stringAt,
-} from '../../facts/kubectl-get.ts';
+import type { ApiFact } from '../../../engine/fact.ts';
+import { type ApiObject, apiPath } from '../../../kubernetes/api-object.ts';
+import type { Api } from '../../../kubernetes/api-reader.ts';
+import { installedBinary } from '../../facts/binary.ts';
 import { ingressAnnotations, type TraefikObject } from '../rules/traefik-3.ts';
 
-const objects = new ObjectTable({
-  ...identity,
-  apiVersion: stringAt('.apiVersion'),
-  chart: annotation('meta.helm.sh/release-name'),
-  classAnnotation: annotation(ingressAnnotations.class),
-  syntax: annotation(ingressAnnotations.syntax),
-  ingressClassName: stringAt('.spec.ingressClassName'),
-  rules: jsonAt<unknown>('.spec.rules', []),
-  routes: jsonAt<unknown>('.spec.routes', []),
-  headers: jsonAt<unknown>('.spec.headers', {}),
-});
+/** An entry of the API's discovery. */
+interface Resource {
+  /** `ingressroutes`, or `ingressroutes/status` for a subresource. */
+  readonly name: string;
+  readonly kind: string;
+}
 
 /** All Ingresses and custom resources of Traefik, except those that its own chart upgrades. */
-export const traefikObjects: Fact<readonly TraefikObject[]> = {
+export const traefikObjects: ApiFact<readonly TraefikObject[] | { readonly unavailable: string }> = {
   key: 'k3s:traefik-objects',
-  sh: sh`types=ingresses.networking.k8s.io
-for type in $(${kubectlGet('customresourcedefinitions', 30)} -o name); do
-  case \${type#*/*.} in traefik.io|traefik.containo.us) types=$types,\${type#*/} ;; esac
-done
-${kubectlGet(sh`"$types"`, 30)} -A ${objects.output}`,
-  parse: ({ stdout }) =>
-    objects
-      .rows(stdout)
-      .filter(({ chart, namespace }) => chart !== 'traefik' || namespace !== 'kube-system')
-      .map(({ apiVersion, kind, namespace, name, classAnnotation, syntax, ...spec }) => ({
-        apiVersion,
-        kind,
-        namespace,
-        name,
-        annotations: { [ingressAnnotations.class]: classAnnotation, [ingressAnnotations.syntax]: syntax },
-        spec,
-      })),
+  read: async (api) => {
+    const lists = await Promise.all([
+      objectsOf(api, 'networking.k8s.io/v1', { name: 'ingresses', kind: 'Ingress' }),
+      objectsOfGroup(api, 'traefik.containo.us/v1alpha1'),
+      objectsOfGroup(api, 'traefik.io/v1alpha1'),
+    ]);
+    return lists.flat();
+  },
+  unavailable: ({ message }) => ({ unavailable: message }),
   volatile: true,
 };
 
+async function objectsOfGroup(api: Api, apiVersion: string): Promise<readonly TraefikObject[]> {
+  const group = await api.get<{ readonly resources?: readonly Resource[] }>(`/apis/${apiVersion}`);
+  const resources = (group?.resources ?? []).filter(({ name }) => !name.includes('/'));
+  return (await Promise.all(resources.map((resource) => objectsOf(api, apiVersion, resource)))).flat();
+}
+
+async function objectsOf(
+  api: Api,
+  apiVersion: string,
+  { name, kind }: Resource,
+): Promise<readonly TraefikObject[]> {
+  const objects = await api.list({ path: apiPath(apiVersion, name), pick: routingOf });
+  return objects.map((object) => ({ apiVersion, kind, ...object }));
+}
+
+function routingOf({
+  metadata: { namespace = '', name, annotations = {} },
+  spec,
+}: ApiObject<TraefikObject['spec']>): Omit<TraefikObject, 'apiVersion' | 'kind'> | undefined {
+  if (namespace === 'kube-system' && annotations['meta.helm.sh/release-name'] === 'traefik') return undefined;
+  const { ingressClassName, rules, routes, headers } = spec ?? {};
+  return {
+    namespace,
+    name,
+    annotations: Object.fromEntries(Object.values(ingressAnnotations).map((key) => [key, annotations[key]])),
+    spec: { ingressClassName, rules, routes, headers },
+  };
+}
+
+interface ChartConfig {
+  readonly valuesContent?: string;
+  readonly values?: unknown;
+  readonly valuesSecrets?: unknown;
+}
+
+/** @see https://docs.k3s.io/add-ons/helm#customizing-packaged-components-with-helmchartconfig */
+async function traefikConfig(api: Api): Promise<ChartConfig> {
+  const path = apiPath('helm.cattle.io/v1', 'helmchartconfigs', {
+    namespace: 'kube-system',
+    name: 'traefik',
+  });
+  return (await api.get<ApiObject<ChartConfig>>(path))?.spec ?? {};
+}
+
 /** The values in the HelmChartConfig of Traefik; empty without one. */
-export const traefikValues: Fact<string> = {
+export const traefikValues: ApiFact<string> = {
   key: 'k3s:traefik-values-content',
-  sh: sh`${kubectlGet('helmchartconfig')} traefik -n kube-system ${onlyField(stringAt('.spec.valuesContent'))}`,
-  parse: ({ stdout }) => stdout,
+  read: async (api) => (await traefikConfig(api)).valuesContent ?? '',
+  unavailable: () => '',
   volatile: true,
 };
+
+/**
+ * Whether the cluster has a HelmChartConfig with values for Traefik. False on a server that already has the desired version: the query is
+ * skipped there.
+ * @param desired `v1.34.1+k3s1`; `undefined` if only the control node knows it
+ */
+export function hasTraefikValues(desired: string | undefined): ApiFact<boolean> {
+  return {
+    key: `k3s:traefik-values:${desired ?? ''}`,
+    read: async (api, onHost) => {
+      const { version } = await onHost(installedBinary);
+      if (version === undefined || version.text === desired) return false;
+      const { valuesContent, values, valuesSecrets } = await traefikConfig(api);
+      return Boolean(valuesContent?.trim() || values || valuesSecrets);
+    },
+    unavailable: () => false,
+    volatile: true,
+  };
+}

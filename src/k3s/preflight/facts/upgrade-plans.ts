@@ -1,21 +1,31 @@
-import { sh } from '../../../core/shell.ts';
-import type { Fact } from '../../../engine/fact.ts';
-import { identity, kubectlGet, ObjectTable, type RowOf, stringAt } from '../../facts/kubectl-get.ts';
+import type { ApiFact } from '../../../engine/fact.ts';
+import { type ApiObject, apiPath } from '../../../kubernetes/api-object.ts';
 
-const plans = new ObjectTable({
-  namespace: identity.namespace,
-  name: identity.name,
-  image: stringAt('.spec.upgrade.image'),
-  version: stringAt('.spec.version'),
-  channel: stringAt('.spec.channel'),
-});
+/** Missing fields are empty. */
+export interface UpgradePlan {
+  readonly namespace: string;
+  readonly name: string;
+  readonly image: string;
+  readonly version: string;
+  readonly channel: string;
+}
 
-export type UpgradePlan = RowOf<typeof plans>;
+interface PlanSpec {
+  readonly upgrade?: { readonly image?: string };
+  readonly version?: string;
+  readonly channel?: string;
+}
 
 /** The Plans of system-upgrade-controller; none if it is not installed. @see https://docs.k3s.io/upgrades/automated */
-export const upgradePlans: Fact<readonly UpgradePlan[]> = {
+export const upgradePlans: ApiFact<readonly UpgradePlan[]> = {
   key: 'k3s:upgrade-plans',
-  sh: sh`${kubectlGet('plans.upgrade.cattle.io')} -A ${plans.output}`,
-  parse: ({ stdout }) => plans.rows(stdout),
+  read: async (api) =>
+    (await api.listIfServed({ path: apiPath('upgrade.cattle.io/v1', 'plans'), pick: planOf })) ?? [],
+  unavailable: () => [],
   volatile: true,
 };
+
+function planOf({ metadata: { namespace = '', name }, spec = {} }: ApiObject<PlanSpec>): UpgradePlan {
+  const { upgrade, version = '', channel = '' } = spec;
+  return { namespace, name, image: upgrade?.image ?? '', version, channel };
+}

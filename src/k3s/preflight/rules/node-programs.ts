@@ -11,5 +11,8 @@ export const nodePrograms: Readonly<Record<string, readonly string[]>> = {
   'util-linux': ['setsid', 'swapoff', 'umount'],
 };
 
+/** Every node needs one of them, for the relay to Kubernetes' API. */
+export const relayPrograms = ['bash', 'nc'] as const;
+
 /** Programs that only some nodes need, or without which fleet does less. */
 export const occasionalPrograms = ['ip', 'gzip', 'curl', 'wget', 'modprobe'] as const;

@@ -2,7 +2,12 @@ import { describe, expect, test } from 'vitest';
 import { groupBy } from '../../../../src/core/grouping.ts';
 import type { FactReader } from '../../../../src/engine/fact.ts';
 import type { FlannelNode } from '../../../../src/k3s/network/probe/facts/api-view.ts';
-import { kubeletAnswers } from '../../../../src/k3s/network/probe/facts/api-view.ts';
+import {
+  dnsAddresses,
+  excuses,
+  flannelNodes,
+  kubeletAnswers,
+} from '../../../../src/k3s/network/probe/facts/api-view.ts';
 import type { Attachment } from '../../../../src/k3s/network/probe/facts/attachment.ts';
 import type { Connection } from '../../../../src/k3s/network/probe/facts/connections.ts';
 import { failuresOf, scopeOf } from '../../../../src/k3s/network/probe/failures.ts';
@@ -15,6 +20,8 @@ import {
 } from '../../../../src/k3s/network/probe/paths.ts';
 import { testPodNetwork } from '../../../../src/k3s/network/probe/pod-network-test.ts';
 import { verdictOn } from '../../../../src/k3s/network/probe/verdict.ts';
+import { ApiFailure } from '../../../../src/kubernetes/api-failure.ts';
+import { readFrom } from '../../../kubernetes/api-with.ts';
 
 function networkOf(size: number, families: readonly (4 | 6)[] = [4]): Network {
   const member = (n: number): Attachment => ({
@@ -124,24 +131,52 @@ describe('a lost connection to cluster DNS', () => {
 });
 
 test.each([
-  ['0 ok', 'open'],
+  ['ok', 'open'],
   [
-    '1 Error from server (ServiceUnavailable): error trying to reach service: proxy error from 127.0.0.1:6443 while dialing 10.0.0.2:10250, code 502: 502 Bad Gateway',
+    new ApiFailure(
+      'error trying to reach service: proxy error from 127.0.0.1:6443 while dialing 10.0.0.2:10250, code 502: 502 Bad Gateway',
+      { status: 503 },
+    ),
     'lost',
   ],
-  ['1 Unable to connect to the server: context deadline exceeded', 'lost'],
-  ['1 Error from server (Forbidden): nodes "n1" is forbidden', 'unknown'],
-  [
-    '1 The connection to the server 127.0.0.1:6443 was refused - did you specify the right host or port?',
-    'unknown',
-  ],
-])('the answer "%s" for a kubelet is %s', (line, end) => {
-  const [answer] = kubeletAnswers('/data', ['n1']).parse({
-    stdout: `kubelet 0 ${line}\n`,
-    stderr: '',
-    code: 0,
+  [new ApiFailure('the API has not answered within 3 s', { reasons: ['Timeout'] }), 'lost'],
+  [new ApiFailure('nodes "n1" is forbidden', { status: 403 }), 'unknown'],
+  [new ApiFailure('the connection to the API at 127.0.0.1:6443 was refused'), 'unknown'],
+])('the answer "%s" for a kubelet is %s', async (answer, end) => {
+  const served = { '/api/v1/nodes/n0/proxy/healthz': 'ok', '/api/v1/nodes/n1/proxy/healthz': answer };
+  expect(await readFrom(served, kubeletAnswers(['n0', 'n1']))).toMatchObject([{ end: 'open' }, { end }]);
+});
+
+test('the API tells the addresses and nodes of cluster DNS, and what flannel has announced', async () => {
+  const annotations = {
+    'flannel.alpha.coreos.com/backend-type': 'vxlan',
+    'flannel.alpha.coreos.com/public-ip': '10.0.2.15',
+  };
+  const addresses = [
+    { type: 'InternalIP', address: '10.0.0.1' },
+    { type: 'InternalIP', address: 'fd00::1' },
+    { type: 'Hostname', address: 'n1' },
+  ];
+  const served = {
+    '/api/v1/namespaces/kube-system/services/kube-dns': { spec: { clusterIPs: ['10.43.0.10', 'None'] } },
+    '/apis/discovery.k8s.io/v1/namespaces/kube-system/endpointslices': [
+      { endpoints: [{ nodeName: 'n0', conditions: { ready: false } }, { nodeName: 'n1' }] },
+      { endpoints: null },
+    ],
+    '/apis/networking.k8s.io/v1/networkpolicies?limit=1': { items: [{}] },
+    '/api/v1/nodes': [{ metadata: { name: 'n1', annotations }, status: { addresses } }],
+  };
+  expect(await readFrom(served, dnsAddresses)).toEqual(['10.43.0.10']);
+  expect(await readFrom(served, excuses)).toEqual({ dnsNodes: ['n1'], hasPolicies: true });
+  expect(await readFrom({}, excuses)).toBeUndefined();
+  expect((await readFrom(served, flannelNodes)).get('n1')).toEqual({
+    name: 'n1',
+    backend: 'vxlan',
+    4: '10.0.2.15',
+    6: '',
+    internal: '10.0.0.1 fd00::1',
+    external: '',
   });
-  expect(answer?.end).toBe(end);
 });
 
 describe('the failure of a path', () => {
