@@ -13,7 +13,7 @@ import { kubectl } from '../rules/paths.ts';
 export const templateHashLabel = 'pod-template-hash';
 
 /** Keeps the value of that label while a pod is released. */
-const releasedAnnotation = 'fleet.k3s/released-template-hash';
+export const releasedAnnotation = 'fleet.k3s/released-template-hash';
 
 /** Not empty for a released pod. */
 export const releasedHash = annotation(releasedAnnotation);

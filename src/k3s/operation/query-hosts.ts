@@ -115,8 +115,6 @@ export async function withHostQueries<Result>(
 }
 
 interface QueryOptions {
-  /** Facts for a second round trip, chosen from the results of the first. */
-  readonly followUp?: (result: QueryResult) => readonly AnyFact<unknown>[];
   /** After this time the host counts as unreachable. Default: the timeouts of the connection. */
   readonly timeoutMs?: number;
 }
@@ -153,31 +151,22 @@ export class HostQueries {
   host(
     host: string,
     facts: readonly (AnyFact<unknown> | undefined)[],
-    { followUp, timeoutMs }: QueryOptions = {},
+    { timeoutMs }: QueryOptions = {},
   ): Promise<QueryResult> {
     const result = this.#query(
       host,
       facts.filter((fact) => fact !== undefined),
-      followUp,
     );
     return timeoutMs === undefined ? result : withTimeout(host, result, timeoutMs);
   }
 
-  async #query(
-    host: string,
-    facts: readonly AnyFact<unknown>[],
-    followUp: QueryOptions['followUp'],
-  ): Promise<QueryResult> {
+  async #query(host: string, facts: readonly AnyFact<unknown>[]): Promise<QueryResult> {
     const startedAt = Date.now();
     try {
       const session = this.session(host);
       await session.connect();
       const known = await session.ask(facts);
-      const first = new QueryResult(host, known, Date.now() - startedAt);
-      const more = followUp?.(first) ?? [];
-      if (more.length === 0) return first;
-      const all = new Map([...known, ...(await session.ask(more))]);
-      return new QueryResult(host, all, Date.now() - startedAt);
+      return new QueryResult(host, known, Date.now() - startedAt);
     } catch (thrown) {
       return new QueryResult(host, new Map(), Date.now() - startedAt, unreachable(host, thrown));
     }

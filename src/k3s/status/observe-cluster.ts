@@ -1,5 +1,5 @@
 import type { FleetError, Problem } from '../../core/errors.ts';
-import type { Fact } from '../../engine/fact.ts';
+import type { AnyFact, Fact } from '../../engine/fact.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { viewOf } from '../../engine/step.ts';
 import { type HelmChart, helmCharts } from '../charts/facts/helm-charts.ts';
@@ -88,6 +88,8 @@ export class ClusterObserver {
   readonly #targets: readonly Target[];
   readonly #isLimited: boolean;
   readonly #vip: Fact<readonly string[]> | undefined;
+  /** The server that lists the workloads, in the same round as its other queries. */
+  #apiServer: string | undefined;
 
   constructor(
     private readonly loaded: LoadedCluster,
@@ -104,6 +106,7 @@ export class ClusterObserver {
       .map(([host, role]) => ({ host, role, facts: statusFacts(loaded, host, role) }));
     this.#isLimited = this.#targets.length < nodes.length;
     this.#vip = vipFact(cluster);
+    this.#apiServer = this.#targets.find(({ role }) => role === 'server')?.host.name;
   }
 
   /** Whether one of the hosts can query the API. */
@@ -113,13 +116,6 @@ export class ClusterObserver {
 
   /** @param timeoutMs after this time a host counts as unreachable */
   async observe(timeoutMs?: number): Promise<ObservedCluster> {
-    let apiServer: string | undefined;
-    // Workloads are queried through one server only: the first whose API responds.
-    const followUp = (result: QueryResult): readonly Fact<unknown>[] => {
-      if (apiServer !== undefined || listedNodes(result) === undefined) return [];
-      apiServer = result.host;
-      return this.#workloadFacts(result.host);
-    };
     this.queries.refresh();
     const results = await Promise.all(
       this.#targets.map(({ host, role, facts }) => {
@@ -128,8 +124,9 @@ export class ClusterObserver {
           ...recoveryFacts(nodeViewOf(this.loaded, host)),
           ...agentFacts(nodeViewOf(this.loaded, host)),
           role === 'server' ? this.#vip : undefined,
+          ...(host.name === this.#apiServer ? this.#workloadFacts(host.name) : []),
         ];
-        return this.queries.host(host.name, all, { followUp, timeoutMs });
+        return this.queries.host(host.name, all, { timeoutMs });
       }),
     );
     const resultOf = new Map(results.map((result) => [result.host, result]));
@@ -145,14 +142,10 @@ export class ClusterObserver {
         elsewhere.length === 0 ? undefined : sideOfNode(identity, resultOf, one, nodeName);
       return [nodeStatus({ ...one, loaded: this.loaded, result, nodes: found, sideOf })];
     });
-    const podNetwork = await this.#testPodNetwork(ofCluster);
-    const answering = ofCluster.find((result) => listedNodes(result) !== undefined)?.host;
-    // The first API to respond may have been that of another side.
-    const listed =
-      ofCluster.find(({ host }) => host === apiServer) ??
-      (answering === undefined
-        ? undefined
-        : await this.queries.host(answering, this.#workloadFacts(answering), { timeoutMs }));
+    const [podNetwork, listed] = await Promise.all([
+      this.#testPodNetwork(ofCluster),
+      this.#withWorkloads(ofCluster, timeoutMs),
+    ]);
     return {
       apiAnswers: found !== undefined,
       podNetwork,
@@ -197,6 +190,19 @@ export class ClusterObserver {
     };
   }
 
+  /** The result of the server that was asked for the workloads. If its API does not answer, or is of another side, another is asked. */
+  async #withWorkloads(
+    ofCluster: readonly QueryResult[],
+    timeoutMs: number | undefined,
+  ): Promise<QueryResult | undefined> {
+    const answering = ofCluster.filter((result) => listedNodes(result) !== undefined);
+    const asked = answering.find(({ host }) => host === this.#apiServer);
+    const other = answering[0]?.host;
+    if (asked !== undefined || other === undefined) return asked;
+    this.#apiServer = other;
+    return this.queries.host(other, this.#workloadFacts(other), { timeoutMs });
+  }
+
   async #testPodNetwork(results: readonly QueryResult[]): Promise<ObservedCluster['podNetwork']> {
     const { loaded } = this;
     const hosts = this.#targets.map(({ host }) => host);
@@ -231,7 +237,7 @@ export class ClusterObserver {
     return read.length === 0 ? undefined : read.flat();
   }
 
-  #workloadFacts(server: string): readonly Fact<unknown>[] {
+  #workloadFacts(server: string): readonly AnyFact<unknown>[] {
     return [clusterServices, helmCharts, this.#manifestsOf(server)];
   }
 

@@ -1,17 +1,79 @@
 import { describe, expect, it, test } from 'vitest';
 import {
-  parseClusterServices,
+  type ClusterServices,
+  clusterServices,
   type ServedObject,
   type ServedSpec,
 } from '../../../src/k3s/status/facts/cluster-services.ts';
 import { servedAddresses } from '../../../src/k3s/status/facts/cluster-services-addresses.ts';
-import { type Desired, nowS, served } from './served-objects.ts';
+import { ApiFailure } from '../../../src/kubernetes/api-failure.ts';
+import { apiWith, readFrom, type Served } from '../../kubernetes/api-with.ts';
+import { ago, type Desired, nowS, served } from './served-objects.ts';
 
-test('an API that does not answer has not said that there is nothing', () => {
-  const stderr = 'Unable to connect to the server: net/http: TLS handshake timeout\n';
-  expect(parseClusterServices({ code: 0, stdout: 'now 1800000000\nended 1\n', stderr })).toEqual({
-    unavailable: 'Unable to connect to the server: net/http: TLS handshake timeout',
+const empty: Served = Object.fromEntries(
+  [
+    'apis/apps/v1/deployments',
+    'apis/apps/v1/statefulsets',
+    'apis/apps/v1/daemonsets',
+    'api/v1/pods',
+    'api/v1/services',
+    'apis/networking.k8s.io/v1/ingresses',
+  ].map((path) => [`/${path}`, []]),
+);
+
+const objectsIn = async (api: Parameters<typeof readFrom>[0]) =>
+  ((await readFrom(api, clusterServices)) as ClusterServices).objects;
+
+const pod = (name: string, status: object, metadata: object = {}) => ({
+  metadata: { namespace: 'shop', name, creationTimestamp: ago(3600), ...metadata },
+  spec: { nodeName: 'agent-1', restartPolicy: 'Always', containers: [{ env: [{ value: 'secret' }] }] },
+  status,
+});
+
+test('an API that does not answer has not said that there is nothing', async () => {
+  const failing = { ...empty, '/api/v1/pods': new ApiFailure('no TLS handshake in time') };
+  expect(await readFrom(failing, clusterServices)).toEqual({ unavailable: 'no TLS handshake in time' });
+});
+
+test('healthy pods, Services without a load balancer and the rest of a spec are left out', async () => {
+  const healthy = { phase: 'Running', conditions: [{ type: 'Ready', status: 'True' }] };
+  const objects = await objectsIn({
+    ...empty,
+    '/api/v1/pods': [
+      pod('unready', { phase: 'Running' }),
+      pod('healthy', healthy),
+      pod('restarted', { ...healthy, containerStatuses: [{ restartCount: 1 }] }),
+      pod('released', healthy, { annotations: { 'fleet.k3s/released-template-hash': '5d8f' } }),
+    ],
+    '/api/v1/services': ['ClusterIP', 'LoadBalancer'].map((type) => ({
+      metadata: { name: type },
+      spec: { type },
+    })),
   });
+  expect(objects.map(({ metadata }) => metadata.name)).toEqual([
+    'unready',
+    'restarted',
+    'released',
+    'LoadBalancer',
+  ]);
+  expect(objects[0]).toEqual(served('Pod', 'unready', { status: { phase: 'Running' }, isReleased: false }));
+  expect(objects[2]?.isReleased).toBe(true);
+});
+
+test.each([
+  [5, undefined],
+  [60, 'no volume'],
+])('the event of a pod that is being created for %i s is %s', async (ageS, expected) => {
+  const status = { containerStatuses: [{ state: { waiting: { reason: 'ContainerCreating' } } }] };
+  const event = {
+    involvedObject: { namespace: 'shop', name: 'web' },
+    lastTimestamp: ago(1),
+    type: 'Warning',
+    message: 'no volume',
+  };
+  const pods = [pod('web', status, { creationTimestamp: ago(ageS) })];
+  const [web] = await objectsIn(apiWith({ ...empty, '/api/v1/pods': pods, '/api/v1/events': [event] }, nowS));
+  expect(web?.lastEvent).toBe(expected);
 });
 
 describe('where users reach what a cluster serves', () => {

@@ -1,24 +1,16 @@
-import { linesOf } from '../../../ansible/facts/answer-lines.ts';
-import { sh } from '../../../core/shell.ts';
-import type { Fact } from '../../../engine/fact.ts';
-import type { Answer } from '../../../ssh/connection.ts';
+import type { ApiFact } from '../../../engine/fact.ts';
 import {
-  annotation,
-  condition,
-  identity,
-  jsonAt,
-  kubectlGet,
-  ObjectTable,
-  type RowOf,
-  stringAt,
-  timeAt,
-} from '../../facts/kubectl-get.ts';
-import { lastError } from '../../facts/last-error.ts';
-import { isCreating, isLate, lastEventsIn, withPodEvents } from '../../facts/pod-events.ts';
-import { releasedHash } from '../../node/released-pods.ts';
+  type ApiObject,
+  apiPath,
+  type OwnerReference,
+  type StringMap,
+  secondsOf,
+} from '../../../kubernetes/api-object.ts';
+import type { Collection } from '../../../kubernetes/collection.ts';
+import { awaitsCreation, isSlowToStart, lastEvents } from '../../facts/pod-events.ts';
+import type { PodStatus } from '../../facts/pod-trouble.ts';
+import { releasedAnnotation } from '../../node/released-pods.ts';
 import type { ObjectWithStatus } from '../../rules/object-readiness.ts';
-
-type StringMap = Readonly<Record<string, string>>;
 
 /** The parts of `spec` that are read, each empty or with its default where the object has none. */
 export type ServedSpec = {
@@ -49,7 +41,7 @@ export interface ServedObject extends ObjectWithStatus {
     readonly name: string;
     readonly generation: number;
     readonly labels: StringMap;
-    readonly ownerReferences: readonly Readonly<Record<string, unknown>>[];
+    readonly ownerReferences: readonly Pick<OwnerReference, 'kind' | 'name' | 'controller'>[];
   };
   readonly spec: ServedSpec;
   readonly status: NonNullable<ObjectWithStatus['status']>;
@@ -76,80 +68,88 @@ export interface ClusterServices {
   readonly objects: readonly ServedObject[];
 }
 
-const kinds = 'deployments.apps,statefulsets.apps,daemonsets.apps,pods,services,ingresses.networking.k8s.io';
-
-/** The rest of `spec` may be long and hold secrets. */
-const objects = new ObjectTable(
-  {
-    ...identity,
-    serviceType: stringAt('.spec.type'),
-    phase: stringAt('.status.phase'),
-    ready: condition('Ready', 'status'),
-    restarts: stringAt('.status.containerStatuses[*].restartCount'),
-    createdAtS: timeAt('.metadata.creationTimestamp'),
-    endsAtS: timeAt('.metadata.deletionTimestamp'),
-    nodeName: stringAt('.spec.nodeName'),
-    restartPolicy: stringAt('.spec.restartPolicy'),
-    releasedHash,
-    routerTls: annotation('traefik.ingress.kubernetes.io/router.tls'),
-    entryPoints: annotation('traefik.ingress.kubernetes.io/router.entrypoints'),
-    generation: jsonAt('.metadata.generation', 0),
-    labels: jsonAt<StringMap>('.metadata.labels', {}),
-    ownerReferences: jsonAt<ServedObject['metadata']['ownerReferences']>('.metadata.ownerReferences', []),
-    replicas: jsonAt('.spec.replicas', 1),
-    paused: jsonAt<boolean>('.spec.paused', false),
-    updateStrategy: jsonAt<ServedSpec['updateStrategy']>('.spec.updateStrategy', {}),
-    rules: jsonAt<ServedSpec['rules']>('.spec.rules', []),
-    tls: jsonAt<ServedSpec['tls']>('.spec.tls', []),
-    ports: jsonAt<ServedSpec['ports']>('.spec.ports', []),
-    status: jsonAt<ServedObject['status']>('.status', {}),
+type Listed = ApiObject<
+  Partial<ServedSpec> & {
+    readonly type?: string;
+    readonly nodeName?: string;
+    readonly restartPolicy?: string;
   },
-  'object',
-);
+  ServedObject['status']
+>;
 
-/** Filters out healthy pods, which are most objects, and Services without a load balancer, before the transfer. */
-const withoutHealthy = sh`awk -F '\\t' '
-${objects.awk('kind')} == "Service" && ${objects.awk('serviceType')} != "LoadBalancer" { next }
-${objects.awk('kind')} != "Pod" { print; next }
-${objects.awk('phase')} == "Succeeded" { next }
-${objects.awk('phase')} != "Running" || ${objects.awk('ready')} != "True" || ${objects.awk('restarts')} ~ /[1-9]/ || ${objects.awk('releasedHash')} != ""'`;
+const collections: readonly Collection<ServedObject>[] = [
+  collectionOf('Deployment', apiPath('apps/v1', 'deployments')),
+  collectionOf('StatefulSet', apiPath('apps/v1', 'statefulsets')),
+  collectionOf('DaemonSet', apiPath('apps/v1', 'daemonsets')),
+  {
+    ...collectionOf('Pod', apiPath('v1', 'pods', { fieldSelector: 'status.phase!=Succeeded' }), isNotable),
+    // `status --wait` would otherwise transfer all pods at each poll.
+    staysWatched: true,
+  },
+  collectionOf('Service', apiPath('v1', 'services'), ({ spec }) => spec?.type === 'LoadBalancer'),
+  collectionOf('Ingress', apiPath('networking.k8s.io/v1', 'ingresses')),
+];
 
-/** Lists all kinds with one kubectl call, and the events if a pod is slow to start. */
-export const clusterServices: Fact<ClusterServices | { readonly unavailable: string }> = {
+/** Lists all kinds at once, and then the events if a pod is slow to start. */
+export const clusterServices: ApiFact<ClusterServices | { readonly unavailable: string }> = {
   key: 'kubernetes:services',
-  sh: sh`echo "now $(date +%s)"
-{ ${kubectlGet(kinds)} -A ${objects.output}; echo "ended $?"; } | ${withoutHealthy} |
-  ${withPodEvents(`${isCreating} && ${isLate(objects.awk('createdAtS'))}`)}`,
-  parse: parseClusterServices,
+  read: async (api) => {
+    const objects = (await Promise.all(collections.map((collection) => api.list(collection)))).flat();
+    const nowS = api.nowS();
+    const isStuck = ({ status, madeAtS }: ServedObject): boolean =>
+      awaitsCreation(status as PodStatus) && isSlowToStart(madeAtS, nowS);
+    const lastEvent = await lastEvents(api, objects.some(isStuck));
+    const withEvent = (object: ServedObject): ServedObject => ({
+      ...object,
+      lastEvent: lastEvent({ ...object.metadata, createdAtS: object.madeAtS }),
+    });
+    return { nowS, objects: objects.map(withEvent) };
+  },
+  unavailable: ({ message }) => ({ unavailable: message }),
   volatile: true,
 };
 
-export function parseClusterServices(answer: Answer): ClusterServices | { readonly unavailable: string } {
-  const { stdout, stderr } = answer;
-  const code = Number(linesOf(stdout, 'ended').at(-1) ?? answer.code);
-  if (code !== 0) return { unavailable: lastError({ stderr, code }) };
-  const lastEvent = lastEventsIn(stdout);
-  return {
-    nowS: Number(linesOf(stdout, 'now')[0] ?? 0),
-    objects: objects.rows(stdout).map((row) => ({ ...servedObject(row), lastEvent: lastEvent(row) })),
-  };
+function collectionOf(
+  kind: string,
+  path: string,
+  isKept = (_object: Listed): boolean => true,
+): Collection<ServedObject> {
+  return { path, pick: (object: Listed) => (isKept(object) ? servedObject(kind, object) : undefined) };
 }
 
-function servedObject(row: RowOf<typeof objects>): ServedObject {
-  const { namespace, name, generation, labels, ownerReferences } = row;
-  const { replicas, paused, updateStrategy, rules, tls, ports } = row;
-  const { kind, status, endsAtS, nodeName, restartPolicy, routerTls, entryPoints } = row;
+/** False for a healthy pod, which most objects are. */
+function isNotable({ metadata, status = {} }: Listed): boolean {
+  const { phase, conditions = [], containerStatuses = [] } = status as PodStatus;
+  return (
+    phase !== 'Running' ||
+    !conditions.some((one) => one.type === 'Ready' && one.status === 'True') ||
+    containerStatuses.some(({ restartCount = 0 }) => restartCount > 0) ||
+    Boolean(metadata.annotations?.[releasedAnnotation])
+  );
+}
+
+/** The rest of `spec` may be long and hold secrets. */
+function servedObject(kind: string, { metadata, spec = {}, status = {} }: Listed): ServedObject {
+  const {
+    namespace = '',
+    name,
+    generation = 0,
+    labels = {},
+    annotations = {},
+    ownerReferences = [],
+  } = metadata;
+  const { replicas = 1, paused = false, updateStrategy = {}, rules = [], tls = [], ports = [] } = spec;
   return {
     kind,
     metadata: { namespace, name, generation, labels, ownerReferences },
     spec: { replicas, paused, updateStrategy, rules, tls, ports },
     status,
-    madeAtS: row.createdAtS ?? 0,
-    endsAtS,
-    nodeName,
-    restartPolicy,
-    isReleased: row.releasedHash !== '',
-    routerTls,
-    entryPoints,
+    madeAtS: secondsOf(metadata.creationTimestamp) ?? 0,
+    endsAtS: secondsOf(metadata.deletionTimestamp),
+    nodeName: spec.nodeName ?? '',
+    restartPolicy: spec.restartPolicy ?? '',
+    isReleased: Boolean(annotations[releasedAnnotation]),
+    routerTls: annotations['traefik.ingress.kubernetes.io/router.tls'] ?? '',
+    entryPoints: annotations['traefik.ingress.kubernetes.io/router.entrypoints'] ?? '',
   };
 }

@@ -191,8 +191,8 @@ function keyOf({ namespace, name, kind }: Named): string {
 function ownerOf({ metadata }: ServedObject, workloads: ReadonlySet<string>): Named {
   const { namespace, ownerReferences } = metadata;
   const owner = ownerReferences.find(({ controller }) => controller === true);
-  const kind = String(owner?.kind ?? 'Pod');
-  const name = String(owner?.name ?? metadata.name);
+  const kind = owner?.kind ?? 'Pod';
+  const name = owner?.name ?? metadata.name;
   // A ReplicaSet's name ends with the pod template hash.
   const deployment = { kind: 'Deployment', namespace, name: name.replace(/-[^-]+$/, '') };
   if (kind === 'ReplicaSet' && workloads.has(keyOf(deployment))) return deployment;
