@@ -19,7 +19,7 @@ const handled: Readonly<Record<string, string>> = {
   curl: 'api-get download-script download-source etcd-requests file-server-script stop-container',
   flock: 'lock-scripts',
   getent: 'reach requirements leftovers user-kubectl find-filters resolve-paths',
-  gzip: 'helm-charts installed-charts save-sqlite restore-sqlite snapshot-content',
+  gzip: 'save-sqlite restore-sqlite snapshot-content',
   nc: 'connect api-vip relay-script',
   nslookup: 'reach',
   openssl: 'ca-rotation upload-script binary images',

@@ -2,7 +2,6 @@ import { linesOf } from '../../ansible/facts/answer-lines.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
 import type { HelmAttempts } from '../charts/chart-errors.ts';
-import { attemptFields, attemptsOf } from '../charts/facts/helm-job-log.ts';
 import {
   condition,
   identity,
@@ -16,6 +15,7 @@ import {
 import { lastError } from '../facts/last-error.ts';
 import { isLate, lastEventsIn, withPodEvents } from '../facts/pod-events.ts';
 import { binaryPath } from '../rules/paths.ts';
+import { attemptFields, attemptsOf } from './helm-attempts.ts';
 
 /** k3s add-ons that have pods, by their file or directory in `server/manifests`. */
 const addonsWithPods: Readonly<Record<string, string>> = {

@@ -1,31 +1,32 @@
-import { lines, raw, type ShellScript, sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
-import { jsonText } from '../../core/whole-number.ts';
 import type { Action, DelayWatch, Wait } from '../../engine/action.ts';
-import { onlyField, stringAt } from '../facts/kubectl-get.ts';
+import { apiPath } from '../../kubernetes/api-object.ts';
+import { type ApiWrite, type ApiWrites, create, deletion, mergePatch } from '../../kubernetes/api-write.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
 import { waitOnApi } from '../node/wait-obstacles.ts';
 import { objectReady } from '../rules/object-readiness.ts';
-import { kubectl } from '../rules/paths.ts';
 import { isFinal, isHelmTimeout, isPermanent, retryReason } from './chart-errors.ts';
+import { deleteSecrets, putSecret } from './chart-secrets.ts';
 import { type NextSpec, policy, removedFields } from './chart-spec.ts';
 import { accessSecretName, type DesiredChart, type SecretData } from './desired-chart.ts';
 import { chartInstallFailed, chartNotRunning } from './error-codes.ts';
 import {
   awaitedAnnotation,
   chartAnnotation,
+  chartApiVersion,
+  chartsPath,
   type HelmChart,
-  jobLabel,
   unmanagedAnnotation,
 } from './facts/helm-charts.ts';
-import { type HelmRun, helmRun } from './facts/helm-run.ts';
+import { jobLabel } from './facts/helm-job-log.ts';
+import { revisionsPath } from './facts/helm-releases.ts';
+import { type HelmJob, type HelmRun, helmRun, readHelmJob } from './facts/helm-run.ts';
 import { helmWorkloads, troubledPods } from './facts/helm-workloads.ts';
-import { chartsWrittenMarker } from './facts/installed-charts.ts';
+import { preparation } from './preparation.ts';
 import { protectRelease } from './release-data.ts';
 
-const inSystem = raw('-n kube-system');
-/** Placeholder in the HelmChart's JSON for the uid of the previous job. */
-const previousJobPlaceholder = 'the job before';
+/** The value of `chartAnnotation` if a change of the chart has found no job. */
+const noJob = 'none';
 
 /** Installs, upgrades or retries a chart, and waits for the result. */
 export function chartActions(
@@ -39,8 +40,12 @@ export function chartActions(
   const { name } = chart;
   return [
     ...(there?.state === 'installing' ? [idleWait(chart, delay)] : []),
+    protectRelease(chart),
+    preparation(`the Helm job of ${name} to be ready for a change`, async (api) =>
+      beforeChange(name, there, await readHelmJob(api, name)),
+    ),
     {
-      kind: 'run',
+      kind: 'request',
       what:
         there === undefined
           ? `install the chart ${name}`
@@ -48,8 +53,7 @@ export function chartActions(
             ? `try the chart ${name} again`
             : `upgrade the chart ${name}`,
       danger: 'none',
-      script: applyScript(desired, next, there),
-      deadlineMs: 300_000,
+      writes: chartWrites(desired, next, there),
     },
     ...installWaits(chart, delay),
   ];
@@ -58,10 +62,9 @@ export function chartActions(
 /** Updates the repository credentials without triggering an upgrade. */
 export function loginAction(chart: string, access: SecretData): Action {
   return {
-    kind: 'run',
+    kind: 'request',
     what: `write the login for the repository of ${chart}`,
-    danger: 'none',
-    script: putSecret(accessSecretName(chart), chart, access),
+    writes: [putSecret(accessSecretName(chart), chart, access)],
   };
 }
 
@@ -75,98 +78,90 @@ export function runningWaits(chart: Chart, delay: DelayWatch): readonly Action[]
   return [runningWait(chart, delay), clearAwaited(chart)];
 }
 
-function applyScript(desired: DesiredChart, next: NextSpec, there: HelmChart | undefined): ShellScript {
-  const { chart, secretValues, access } = desired;
+/** What is left to do so that the wait after a change can tell the new job from an old one. */
+function beforeChange(name: string, there: HelmChart | undefined, job: HelmJob): ApiWrites {
+  // A job that has outlived an earlier chart of this name.
+  if (!job.isThere) return job.uid === undefined ? [] : [deleteJob(name)];
+  if (there === undefined) return [];
+  if (there.state !== 'deployed') return stopJob(name, job);
+  const uid = job.uid ?? noJob;
+  return job.previousUid === uid ? [] : [annotate(name, { [chartAnnotation]: uid })];
+}
+
+function chartWrites(
+  { chart, secretValues, access }: DesiredChart,
+  { spec: next, newSecret }: NextSpec,
+  there: HelmChart | undefined,
+): ApiWrites {
   const { name } = chart;
-  const { newSecret } = next;
-  const isSettled = there === undefined || there.state === 'deployed';
-  const notes = {
-    [chartAnnotation]: previousJobPlaceholder,
-    [awaitedAnnotation]: chart.wait ? 'yes' : null,
-    [unmanagedAnnotation]: null,
+  const labels = { [jobLabel]: name };
+  const annotations = {
+    ...(there?.state === 'deployed' ? {} : { [chartAnnotation]: noJob }),
+    ...(chart.wait ? { [awaitedAnnotation]: 'yes' } : {}),
   };
-  const set = Object.fromEntries(
-    Object.entries(notes).filter(([, note]) => there !== undefined || note !== null),
-  );
-  const metadata = { labels: { [jobLabel]: name }, annotations: set };
-  const spec = { ...next.spec, ...policy };
-  const object =
-    there === undefined
-      ? {
-          apiVersion: 'helm.cattle.io/v1',
-          kind: 'HelmChart',
-          metadata: { ...metadata, name, namespace: 'kube-system' },
-          spec,
-        }
-      : { metadata, spec: { ...removedFields(spec, there), ...spec } };
-  const [before = '', after = ''] = jsonText(object).split(previousJobPlaceholder);
-  const send = sh`printf '%s%s%s' ${before} "\${job:-none}" ${after}`;
-  const secrets = [
-    ...(newSecret === undefined || secretValues === undefined
-      ? []
-      : [putSecret(newSecret, name, secretValues)]),
-    ...(access === undefined ? [] : [putSecret(accessSecretName(name), name, access)]),
-  ];
-  return lines(
-    sh`mkdir -p /run/k3s && touch ${chartsWrittenMarker} || exit 1`,
-    protectRelease(chart),
-    ...secrets,
-    isSettled ? deleteFailedRevisions(chart) : pauseAndReset(chart),
-    sh`job=$(${kubectl} get jobs.batch ${`helm-install-${name}`} ${inSystem} --ignore-not-found ${onlyField(stringAt('.metadata.uid'))}) || exit 1`,
+  const spec = { ...next, ...policy };
+  return [
+    [
+      ...(newSecret === undefined || secretValues === undefined
+        ? []
+        : [putSecret(newSecret, name, secretValues)]),
+      ...(access === undefined ? [] : [putSecret(accessSecretName(name), name, access)]),
+    ],
+    deleteFailedRevisions(chart),
     // Fields that this k3s version does not know are dropped.
     there === undefined
-      ? sh`${send} | ${kubectl} create --validate=false -f - > /dev/null || exit 1`
-      : sh`${send} | ${kubectl} patch helmcharts.helm.cattle.io ${name} ${inSystem} --type=merge --patch-file=/dev/stdin > /dev/null || exit 1`,
-    ...(newSecret === undefined ? [] : [deleteOldSecrets(name, newSecret)]),
-  );
+      ? create(chartsPath(), {
+          apiVersion: chartApiVersion,
+          kind: 'HelmChart',
+          metadata: { name, namespace: 'kube-system', labels, annotations },
+          spec,
+        })
+      : mergePatch(chartsPath({ name }), {
+          metadata: {
+            labels,
+            annotations: { [awaitedAnnotation]: null, [unmanagedAnnotation]: null, ...annotations },
+          },
+          spec: { ...removedFields(spec, there), ...spec },
+        }),
+    newSecret === undefined ? [] : deleteSecrets(name, [newSecret, accessSecretName(name)]),
+  ];
 }
 
 /**
  * Deletes failed revisions, which block k3s. Helm then resumes from the last good revision, or installs again and adopts the existing
  * objects. Nothing is uninstalled.
  */
-function deleteFailedRevisions({ name, namespace }: Chart): ShellScript {
-  return sh`${kubectl} delete secrets -n ${namespace} -l ${`owner=helm,name=${name},status=failed`} --ignore-not-found > /dev/null || exit 1`;
+function deleteFailedRevisions(chart: Chart): ApiWrite {
+  return deletion(revisionsPath(chart, 'failed'));
 }
 
 /**
- * Pauses k3s' controller for the chart, then deletes its job and failed revisions. Otherwise a failing job would restart with the old
- * settings.
+ * Pauses k3s' controller for the chart, and then deletes its job. Otherwise a failing job would restart with the old settings.
+ * @returns no write once its pods are gone too
  */
-function pauseAndReset(chart: Chart): ShellScript {
-  const { name } = chart;
-  const inTime = sh`--ignore-not-found --timeout=${scaled(90)}s`;
-  return lines(
-    sh`${kubectl} annotate helmcharts.helm.cattle.io ${name} ${inSystem} --overwrite ${`${unmanagedAnnotation}=fleet`} > /dev/null || exit 1
-${kubectl} delete jobs.batch ${`helm-install-${name}`} ${inSystem} ${inTime} > /dev/null || exit 1
-${kubectl} delete pods ${inSystem} -l ${`${jobLabel}=${name}`} ${inTime} > /dev/null || exit 1`,
-    deleteFailedRevisions(chart),
-  );
+function stopJob(name: string, { isPaused, uid, hasPods }: HelmJob): ApiWrites {
+  if (isPaused && uid === undefined && !hasPods) return [];
+  const pods = apiPath('v1', 'pods', { namespace: 'kube-system', labelSelector: `${jobLabel}=${name}` });
+  return [
+    isPaused ? [] : annotate(name, { [unmanagedAnnotation]: 'fleet' }),
+    deleteJob(name),
+    deletion(pods),
+  ];
 }
 
-/** Retries with an unchanged spec. */
-function retryScript(chart: Chart): ShellScript {
-  return lines(
-    pauseAndReset(chart),
-    sh`${kubectl} annotate helmcharts.helm.cattle.io ${chart.name} ${inSystem} ${`${unmanagedAnnotation}-`} > /dev/null`,
-  );
+function deleteJob(chart: string): ApiWrite {
+  return deletion(apiPath('batch/v1', 'jobs', { namespace: 'kube-system', name: `helm-install-${chart}` }));
 }
 
-function putSecret(name: string, chart: string, data: SecretData): ShellScript {
-  const secret = {
-    apiVersion: 'v1',
-    kind: 'Secret',
-    metadata: { name, namespace: 'kube-system', labels: { [chartAnnotation]: chart } },
-    data,
-  };
-  // `apply` would keep a second copy in an annotation.
-  return sh`verb=create; [ -z "$(${kubectl} get secret ${name} ${inSystem} --ignore-not-found -o name)" ] || verb=replace
-printf %s ${jsonText(secret)} | ${kubectl} "$verb" -f - > /dev/null || exit 1`;
+/** The next stage of a retry with an unchanged spec. */
+function retryWrites(chart: Chart, job: HelmJob): ApiWrites {
+  const stop = stopJob(chart.name, job);
+  if (stop.length > 0) return stop;
+  return [deleteFailedRevisions(chart), annotate(chart.name, { [unmanagedAnnotation]: null })];
 }
 
-function deleteOldSecrets(chart: string, current: string): ShellScript {
-  const others = `metadata.name!=${current},metadata.name!=${accessSecretName(chart)}`;
-  return sh`${kubectl} delete secrets ${inSystem} -l ${`${chartAnnotation}=${chart}`} --field-selector ${others} > /dev/null`;
+function annotate(name: string, annotations: Readonly<Record<string, string | null>>): ApiWrite {
+  return mergePatch(chartsPath({ name }), { metadata: { annotations } });
 }
 
 /** Added to Helm's timeout, for pulling the job's image and the chart. */
@@ -179,13 +174,15 @@ const beginsWithinMs = 60_000;
 function installWait(chart: Chart, delay: DelayWatch): Wait {
   let retryAt = 0;
   let since: number | undefined;
+  let isApiAway = false;
   return waitOnApi({
     what: `Helm to install ${chart.name}`,
     fact: helmRun(chart.name, chart.namespace),
     holds: (run) => {
       since ??= Date.now();
+      isApiAway = 'unavailable' in run;
       if ('unavailable' in run) return run.unavailable;
-      const isInstalled = run.isComplete && run.status === 'deployed';
+      const isInstalled = run.isComplete && run.status === 'deployed' && !run.isPaused;
       if (isInstalled && (run.hasBegun || Date.now() - since > scaled(beginsWithinMs))) return true;
       return progressOf(run);
     },
@@ -195,21 +192,23 @@ function installWait(chart: Chart, delay: DelayWatch): Wait {
       return (delay.current === undefined ? isFinal(run) : isPermanent(run.error)) ? run.error : undefined;
     },
     retry: (run) => {
-      if ('unavailable' in run || !run.hasBegun) return undefined;
+      if ('unavailable' in run) return undefined;
+      if (run.isPaused) return retryWrites(chart, run);
+      if (!run.hasBegun) return undefined;
       // After the import, a new job has all of its attempts.
       const hasUsedAttempts = delay.current !== undefined && run.error !== '' && isFinal(run);
       if (run.status !== 'failed' && !hasUsedAttempts) return undefined;
       const now = Date.now();
       if (now < retryAt) return undefined;
       retryAt = now + retryEveryMs;
-      return retryScript(chart);
+      return retryWrites(chart, run);
     },
     fault: (reason) =>
       chartInstallFailed({
         chart: chart.name,
         reason,
         timeoutS: chart.timeoutS,
-        hasTimedOut: isHelmTimeout(reason),
+        hasTimedOut: !isApiAway && isHelmTimeout(reason),
       }),
     deadlineMs: (chart.timeoutS + startsWithinS) * 1000,
     delay,
@@ -257,9 +256,8 @@ function runningWait(chart: Chart, delay: DelayWatch): Wait {
 /** Until the annotation is removed, later runs wait for the pods too. */
 function clearAwaited({ name }: Chart): Action {
   return {
-    kind: 'run',
+    kind: 'request',
     what: `note that ${name} runs`,
-    danger: 'none',
-    script: sh`${kubectl} annotate helmcharts.helm.cattle.io ${name} ${inSystem} ${`${awaitedAnnotation}-`} > /dev/null`,
+    writes: [annotate(name, { [awaitedAnnotation]: null })],
   };
 }

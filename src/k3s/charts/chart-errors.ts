@@ -1,6 +1,6 @@
-/** FLEET_TIMEOUT_FACTOR does not apply to Helm's own timeout. The exception is kubectl's message when the API is unreachable. */
+/** FLEET_TIMEOUT_FACTOR does not apply to Helm's own timeout. */
 export function isHelmTimeout(error: string): boolean {
-  return /timed out|deadline exceeded/i.test(error) && !error.startsWith('Unable to connect');
+  return /timed out|deadline exceeded/i.test(error);
 }
 
 /** Transient errors, which clear by themselves or once a dependency has started. */

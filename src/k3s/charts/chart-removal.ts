@@ -1,10 +1,10 @@
-import { sh } from '../../core/shell.ts';
 import type { Action, DelayWatch, Wait } from '../../engine/action.ts';
 import { type DangerSubject, dangerSubject, type KnownDanger } from '../../engine/danger.ts';
+import { deletion, mergePatch } from '../../kubernetes/api-write.ts';
 import { waitOnApi } from '../node/wait-obstacles.ts';
-import { kubectl } from '../rules/paths.ts';
+import { deleteSecrets } from './chart-secrets.ts';
 import { chartUninstallFailed } from './error-codes.ts';
-import { chartAnnotation, type HelmChart, jobLabel, unmanagedAnnotation } from './facts/helm-charts.ts';
+import { chartAnnotation, chartsPath, type HelmChart, unmanagedAnnotation } from './facts/helm-charts.ts';
 import { helmRun } from './facts/helm-run.ts';
 import type { Takeover } from './facts/installed-charts.ts';
 import { type Holding, holdingsText } from './holding.ts';
@@ -53,35 +53,34 @@ export function removalActions(
   const data = holdings.filter(({ kind }) => kind !== 'crds' || !withoutData.includes(name));
   return [
     {
-      kind: 'run',
+      kind: 'request',
       what: `uninstall the chart ${name}`,
       ...(data.length === 0
         ? {}
         : { deletesData: [`the data of the chart ${name} (${holdingsText(data)})`] }),
       danger: 'none',
-      // The wait below finds the HelmChart by this label.
-      script: sh`${kubectl} label helmcharts.helm.cattle.io ${name} -n kube-system --overwrite ${`${jobLabel}=${name}`} > /dev/null || exit 1
-${kubectl} delete helmcharts.helm.cattle.io ${name} -n kube-system --wait=false > /dev/null`,
-      deadlineMs: 60_000,
+      writes: [deletion(chartsPath({ name }))],
     },
     goneWait(chart, delay),
     {
-      kind: 'run',
+      kind: 'request',
       what: `delete the Secrets of ${name}`,
       danger: 'none',
-      script: sh`${kubectl} delete secrets -n kube-system -l ${`${chartAnnotation}=${name}`} > /dev/null`,
+      writes: [deleteSecrets(name)],
     },
   ];
 }
 
 /** The HelmChart stays, because k3s would uninstall the release with it. k3s must not upgrade a release that another tool manages. */
 export function releaseAction({ name }: HelmChart, { of }: Takeover): Action {
-  const annotations = [`${chartAnnotation}-`, ...(of === 'release' ? [`${unmanagedAnnotation}=true`] : [])];
+  const annotations = {
+    [chartAnnotation]: null,
+    ...(of === 'release' ? { [unmanagedAnnotation]: 'true' } : {}),
+  };
   return {
-    kind: 'run',
+    kind: 'request',
     what: `stop managing the chart ${name}`,
-    danger: 'none',
-    script: sh`${kubectl} annotate helmcharts.helm.cattle.io ${name} -n kube-system --overwrite ${annotations} > /dev/null`,
+    writes: [mergePatch(chartsPath({ name }), { metadata: { annotations } })],
   };
 }
 

@@ -9,14 +9,10 @@ import { chartMovedRefusal, chartTakenRefusal } from './chart-refusals.ts';
 import { goneWait, releaseAction, removalActions, removalDangers } from './chart-removal.ts';
 import { isSameSpec, type NextSpec, nextSpec, specDiff, withDigest } from './chart-spec.ts';
 import { accessSecretName, type DesiredChart, secretDigest } from './desired-chart.ts';
-import type { HelmChart, HelmCharts } from './facts/helm-charts.ts';
+import type { HelmChart, KnownCharts } from './facts/helm-charts.ts';
 import type { Takeover } from './facts/installed-charts.ts';
 import type { Holding } from './holding.ts';
 import { allowPrivilegedPods, needsPrivilegedNamespace } from './pod-security.ts';
-
-export type KnownCharts = Exclude<HelmCharts, { unavailable: string }>;
-
-export const noCharts: KnownCharts = { charts: [], releases: new Map(), secrets: new Map() };
 
 /** Collects the actions, reasons, diffs and dangers of all charts. */
 export class ChartWork {
@@ -100,7 +96,7 @@ export class ChartWork {
   /** An existing Pod Security level is never overwritten. */
   #labelNamespace(chart: Chart): void {
     if (!needsPrivilegedNamespace(chart) || this.withSecurityLevel.has(chart.namespace)) return;
-    this.actions.push(allowPrivilegedPods(chart.namespace));
+    this.actions.push(...allowPrivilegedPods(chart.namespace));
     this.reasons.push(`${chart.name}: its namespace has no Pod Security level`);
     this.phrases.push(`allow privileged pods in ${chart.namespace}`);
     this.withSecurityLevel.add(chart.namespace);

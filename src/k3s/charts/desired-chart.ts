@@ -127,7 +127,7 @@ export function secretDigest(data: SecretData): string {
   return sha256Of(JSON.stringify(Object.fromEntries(sorted)));
 }
 
-/** The digest that `installedCharts` returns for a `chartContent`. awk appends the newline. */
+/** The digest that `installedCharts` returns for a `chartContent`. The diffs of saved plans have it with the newline. */
 export function contentDigest(base64: string): string {
   return sha256Of(`${base64}\n`);
 }

@@ -24,10 +24,10 @@ import { k3sSetting } from '../node/written-settings.ts';
 import { type ChartFiles, chartFiles } from './chart-files.ts';
 import { chartTakenRefusal, secretsRefused } from './chart-refusals.ts';
 import { planRemovals } from './chart-removal.ts';
-import { ChartWork, noCharts } from './chart-work.ts';
+import { ChartWork } from './chart-work.ts';
 import { type DesiredChart, desiredChart } from './desired-chart.ts';
 import { chartsKept, helmControllerDisabled } from './error-codes.ts';
-import type { HelmChart } from './facts/helm-charts.ts';
+import { type HelmChart, noCharts } from './facts/helm-charts.ts';
 import { type InstalledCharts, installedCharts } from './facts/installed-charts.ts';
 import { askNetwork, type ObservedNetwork, whyNotBootstrap } from './missing-bootstrap.ts';
 import { needsPrivilegedNamespace } from './pod-security.ts';
@@ -76,7 +76,6 @@ export const k3sHelmChartsStep = k3sStep<typeof args, Partial<Observed>>({
       ...local,
       installed: ask(
         installedCharts(
-          `${server.settings.k3sServerLocation}/server`,
           present.map(({ name }) => name),
           usesSecrets,
           present.some(needsPrivilegedNamespace),

@@ -1,9 +1,10 @@
-import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
+import { type ApiObject, apiPath } from '../../kubernetes/api-object.ts';
+import { create, mergePatch } from '../../kubernetes/api-write.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
 import { hasChart } from '../inventory/charts/known/has-chart.ts';
-import { kubectl } from '../rules/paths.ts';
 import { securityLevelLabel } from './facts/installed-charts.ts';
+import { preparation } from './preparation.ts';
 
 /**
  * Whether the namespace of a chart needs the Pod Security level `privileged`. Namespaces that every cluster has are left alone: the
@@ -15,14 +16,21 @@ export function needsPrivilegedNamespace(chart: Chart): boolean {
   return !isShared && ['metallb', 'longhorn'].some((name) => hasChart([chart], name));
 }
 
-/** Helm would create the namespace without labels. */
-export function allowPrivilegedPods(namespace: string): Action {
-  return {
-    kind: 'run',
-    what: `allow privileged pods in the namespace ${namespace}`,
-    danger: 'none',
-    script: sh`found=$(${kubectl} get namespace ${namespace} --ignore-not-found -o name) || exit 1
-[ -n "$found" ] || ${kubectl} create namespace ${namespace} > /dev/null || exit 1
-${kubectl} label namespace ${namespace} ${`${securityLevelLabel}=privileged`} > /dev/null`,
-  };
+/** Helm would create the namespace without labels. A level that somebody sets meanwhile stays. */
+export function allowPrivilegedPods(name: string): readonly Action[] {
+  const labels = { [securityLevelLabel]: 'privileged' };
+  const namespace = { apiVersion: 'v1', kind: 'Namespace', metadata: { name, labels } };
+  const path = apiPath('v1', 'namespaces', { name });
+  return [
+    {
+      kind: 'request',
+      what: `allow privileged pods in the namespace ${name}`,
+      writes: [{ ...create(apiPath('v1', 'namespaces'), namespace), tolerates: [409] }],
+    },
+    preparation(`the namespace ${name} to have a Pod Security level`, async (api) => {
+      const { metadata } = (await api.get<ApiObject>(path)) ?? {};
+      if (metadata === undefined || metadata.labels?.[securityLevelLabel] !== undefined) return [];
+      return [mergePatch(path, { metadata: { labels, resourceVersion: metadata.resourceVersion } })];
+    }),
+  ];
 }

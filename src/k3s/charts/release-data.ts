@@ -1,8 +1,11 @@
 import { type ShellScript, sh } from '../../core/shell.ts';
-import { deletionCheck, markRows } from '../facts/deletion-check.ts';
+import type { Wait } from '../../engine/action.ts';
+import { markRows } from '../facts/deletion-check.ts';
 import { checkedTable, resourcePolicy } from '../facts/deletion-rules.ts';
-import { kubectlGet } from '../facts/kubectl-get.ts';
+import { checkDeletion, keepInUpgrade } from '../facts/deletion-verdicts.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
+import { listReleases } from './facts/helm-releases.ts';
+import { preparation } from './preparation.ts';
 
 /**
  * Reads the output of `check_deletion`, and keeps an upgrade from deleting the objects with data of a release. An upgrade reads the
@@ -16,11 +19,13 @@ ${markRows(isUnprotected, ['annotate', `${resourcePolicy}=keep`])}`;
 }
 
 /** To be run before Helm upgrades a release, also one that was installed by hand: it deletes what the chart no longer renders. */
-export function protectRelease({ name, namespace }: Chart): ShellScript {
-  return sh`revisions=$(${kubectlGet('secrets')} -n ${namespace} -l ${`owner=helm,name=${name}`} -o name) || exit 1
-if [ -n "$revisions" ]; then
-${deletionCheck}
-checked=$(check_deletion '' releases) || exit 1
-printf '%s\\n' "$checked" | ${keepReleaseData(sh`${name}`)} || exit 1
-fi`;
+export function protectRelease({ name, namespace }: Chart): Wait {
+  return preparation(
+    `the data of the release ${name} to be protected`,
+    async (api) =>
+      (await listReleases(api, { namespace, name })).size === 0
+        ? []
+        : keepInUpgrade(await checkDeletion(api, [], { withReleases: true }), name),
+    { isOneRound: true },
+  );
 }

@@ -218,6 +218,7 @@ describe('the Pod Security level privileged', () => {
     expect((await planFor('longhorn', installed)).verdict).toBe('unchanged');
     expect(actionsIn(await planFor('longhorn', { ...installed, withSecurityLevel: [] }))).toEqual([
       'allow privileged pods in the namespace longhorn-system',
+      'wait up to 300 s for the namespace longhorn-system to have a Pod Security level',
     ]);
   });
 });

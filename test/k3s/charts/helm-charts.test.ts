@@ -3,28 +3,19 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { afterAll, describe, expect, it } from 'vitest';
-import { Secret } from '../../../src/core/secret.ts';
+import { jsonOf, reveal, Secret } from '../../../src/core/secret.ts';
 import type { Delay, Wait } from '../../../src/engine/action.ts';
 import { dataDeletedBy } from '../../../src/engine/action.ts';
+import { describeAction } from '../../../src/engine/actions/action-text.ts';
 import type { HostView } from '../../../src/engine/step.ts';
 import { installWaits } from '../../../src/k3s/charts/chart-actions.ts';
 import { chartFiles } from '../../../src/k3s/charts/chart-files.ts';
 import { desiredChart, durationOf } from '../../../src/k3s/charts/desired-chart.ts';
 import type { HelmChart } from '../../../src/k3s/charts/facts/helm-charts.ts';
 import type { InstalledCharts } from '../../../src/k3s/charts/facts/installed-charts.ts';
-import { installedCharts } from '../../../src/k3s/charts/facts/installed-charts.ts';
 import { k3sHelmChartsStep } from '../../../src/k3s/charts/helm-charts.ts';
-import { holdingsText } from '../../../src/k3s/charts/holding.ts';
 import { settingsOf } from '../../../src/k3s/inventory/settings.ts';
-import {
-  type AnyPlan,
-  actionsIn,
-  decided,
-  nodesOf,
-  password,
-  scriptsIn,
-  shownOf,
-} from '../rules/inventory-of.ts';
+import { type AnyPlan, decided, nodesOf, password, shownOf } from '../rules/inventory-of.ts';
 import { member, noData, serverNode } from '../rules/seen-of.ts';
 
 const web = { name: 'web', repository: 'https://charts.example.org', version: '1.2.0', namespace: 'shop' };
@@ -41,6 +32,20 @@ async function hostWith(charts: readonly object[], vars: object = {}): Promise<H
 
 function planOf(host: HostView, installed: InstalledCharts = empty): AnyPlan {
   return decided(k3sHelmChartsStep, { installed, files: new Map(), folder: [] }, host);
+}
+
+/** The actions by which saved plans are compared. */
+function actionsIn(plan: AnyPlan): readonly string[] {
+  const actions = plan.verdict === 'change' ? plan.actions : [];
+  return actions.filter((action) => !('isPreparation' in action)).map(describeAction);
+}
+
+/** The requests as they are sent. */
+function writesIn(plan: AnyPlan): string {
+  return (plan.verdict === 'change' ? plan.actions : [])
+    .flatMap((action) => (action.kind === 'request' ? action.writes.flat() : []))
+    .map(({ method, path, body }) => `${method} ${decodeURIComponent(path)} ${reveal(jsonOf(body))}`)
+    .join('\n');
 }
 
 /** What the cluster has after a plan has been carried out. */
@@ -75,7 +80,7 @@ describe('charts of the inventory', () => {
       'install the chart api',
       'wait up to 600 s for Helm to install api',
     ]);
-    expect(scriptsIn(plan)).toContain('"failurePolicy":"abort"');
+    expect(writesIn(plan)).toContain('"failurePolicy":"abort"');
     expect(planOf(host, outcome(plan)).verdict).toBe('unchanged');
   });
 
@@ -105,7 +110,7 @@ describe('charts of the inventory', () => {
     };
     const plan = planOf(host, withChart(there, { spec }));
     expect(actionsIn(plan)[0]).toBe('upgrade the chart web');
-    expect(scriptsIn(plan)).toContain('"set":null');
+    expect(writesIn(plan)).toContain('"set":null');
     expect(shownOf(plan)).toContain('set:');
   });
 
@@ -146,13 +151,16 @@ describe('charts of the inventory', () => {
     const host = await hostWith([{ ...web, values: { password } }]);
     const first = planOf(host);
     const encoded = Buffer.from(JSON.stringify({ password })).toString('base64');
-    expect(scriptsIn(first)).toContain(encoded);
-    expect(scriptsIn(first)).not.toContain(password);
-    expect(scriptsIn(first)).toContain('fleet-chart-web-1');
+    expect(writesIn(first)).toContain(encoded);
+    expect(writesIn(first)).not.toContain(password);
+    expect(JSON.stringify(first)).not.toContain(encoded);
+    expect(writesIn(first)).toContain('fleet-chart-web-1');
     const there = outcome(first);
     expect(planOf(host, there).verdict).toBe('unchanged');
     const next = planOf(await hostWith([{ ...web, values: { password: 'another-one' } }]), there);
-    expect(scriptsIn(next)).toContain('fleet-chart-web-2');
+    expect(writesIn(next)).toMatch(
+      /POST .*fleet-chart-web-2.*\n.*\nPATCH .*\nDELETE .*metadata.name!=fleet-chart-web-2,metadata.name!=fleet-chart-web-access /,
+    );
     expect(planOf(host, { ...empty, takesSecrets: false })).toMatchObject({ code: 'CHART_SECRETS' });
   });
 
@@ -160,7 +168,7 @@ describe('charts of the inventory', () => {
     const there = await installedWith({ ...web, values: { replicas: 2 } });
     const host = await hostWith([web]);
     const plan = planOf(host, there);
-    expect(scriptsIn(plan)).toContain(String.raw`"valuesContent":"{\"global\": {}}"`);
+    expect(writesIn(plan)).toContain(String.raw`"valuesContent":"{\"global\": {}}"`);
     expect(planOf(host, outcome(plan)).verdict).toBe('unchanged');
   });
 
@@ -194,8 +202,10 @@ describe('a chart that failed', () => {
     expect(plan.because).toBe('web: failed: Upgrade "web" failed: no');
     expect(actionsIn(plan)[0]).toBe('try the chart web again');
     expect(plan).toMatchObject({ does: ['retry the chart web'] });
-    expect(scriptsIn(plan)).toContain('delete secrets -n shop -l owner=helm,name=web,status=failed');
-    expect(scriptsIn(plan)).not.toMatch(/delete helmchart/);
+    expect(writesIn(plan)).toContain(
+      'DELETE /api/v1/namespaces/shop/secrets?labelSelector=owner=helm,name=web,status=failed',
+    );
+    expect(writesIn(plan)).not.toMatch(/DELETE \S*helmcharts/);
   });
 
   it('or waits for its next attempt, is tried at once', async () => {
@@ -251,21 +261,6 @@ describe('charts that left the inventory', () => {
       dangers: [{ kind: 'removes', what: 'uninstall the chart api with all its objects' }, {}],
     });
     expect(planOf(await hostWith([]), outcome(plan)).verdict).toBe('unchanged');
-  });
-
-  it('have their claims, other volumes and CRDs listed once', () => {
-    const stdout = [
-      'in db volumeClaimTemplates',
-      'in db kind: CustomResourceDefinition',
-      'in db "name":"crds/a.yaml"',
-      'holds db PersistentVolumeClaim data-db-0',
-      'in web kind: PersistentVolume',
-    ].join('\n');
-    const { holdings } = installedCharts('/server', [], false).parse({ stdout, stderr: '', code: 0 });
-    expect([...holdings].map(([chart, held]) => [chart, holdingsText(held)])).toEqual([
-      ['db', 'PersistentVolumeClaim data-db-0, definitions of custom resources'],
-      ['web', 'volumes'],
-    ]);
   });
 
   it('are left to a tool that has taken their release over, unless they are written as absent', async () => {

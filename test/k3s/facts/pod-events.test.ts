@@ -1,7 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 import { sh } from '../../../src/core/shell.ts';
-import { troubledPods } from '../../../src/k3s/charts/facts/helm-workloads.ts';
 import { isLate, lastEventsIn, withPodEvents } from '../../../src/k3s/facts/pod-events.ts';
 import { binaryPath } from '../../../src/k3s/rules/paths.ts';
 import { app, starting, stateOf } from '../workloads/objects.ts';
@@ -37,14 +36,11 @@ it.each<[string, number, string, string | undefined]>([
   ).toBe(expected);
 });
 
-it('the pods of workloads and charts have their events', () => {
+it('the pods of workloads have their events', () => {
   const mount = event(2999, 'Warning', 'FailedMount', 'no such secret');
   const { workloads } = stateOf(
     app([{ ...starting('a', 60), conditions: [{ type: 'Ready', status: 'False' }] }]),
     mount,
   );
   expect(workloads[0]?.pods[0]?.reason).toBe('it has not started: no such secret');
-  expect(troubledPods('shop').parse({ code: 0, stderr: '', stdout: `pod web-0: Init:0/1\n${mount}` })).toBe(
-    'pod web-0: Init:0/1: no such secret',
-  );
 });

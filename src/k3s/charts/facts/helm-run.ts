@@ -1,116 +1,121 @@
-import { linesOf } from '../../../ansible/facts/answer-lines.ts';
-import { sh } from '../../../core/shell.ts';
-import type { Fact } from '../../../engine/fact.ts';
-import type { Answer } from '../../../ssh/connection.ts';
-import {
-  annotation,
-  condition,
-  identity,
-  kubectlGet,
-  ObjectTable,
-  stringAt,
-} from '../../facts/kubectl-get.ts';
-import { lastError } from '../../facts/last-error.ts';
-import { isCreating, lastEventsIn, withPodEvents } from '../../facts/pod-events.ts';
+import type { ApiFact } from '../../../engine/fact.ts';
+import { type ApiObject, apiPath, type Condition, conditionOf } from '../../../kubernetes/api-object.ts';
+import type { Api } from '../../../kubernetes/api-reader.ts';
+import { lastEvents } from '../../facts/pod-events.ts';
 import type { HelmFailure } from '../chart-errors.ts';
-import {
-  chartAnnotation,
-  jobLabel,
-  newestReleases,
-  releaseField,
-  releaseInfoFunction,
-} from './helm-charts.ts';
-import { attemptFields, attemptsOf, helmError, helmPodFields } from './helm-job-log.ts';
+import { chartAnnotation, chartsPath, unmanagedAnnotation } from './helm-charts.ts';
+import { attemptsOf, type HelmPod, helmError, jobLabel, listHelmPods, noPod } from './helm-job-log.ts';
+import { listReleases, releaseInfo } from './helm-releases.ts';
+
+/** The job that installs a HelmChart of fleet. */
+export interface HelmJob {
+  /** Whether the HelmChart exists. */
+  readonly isThere: boolean;
+  /** Whether fleet has paused k3s' controller for the chart. */
+  readonly isPaused: boolean;
+  /** `undefined` without a job. */
+  readonly uid: string | undefined;
+  /** Of the job before fleet's last change. */
+  readonly previousUid: string | undefined;
+  /** Whether the existing job has succeeded. */
+  readonly isComplete: boolean;
+  /** Those of earlier jobs count too. */
+  readonly hasPods: boolean;
+  /** During an uninstall it is the pod of that job. */
+  readonly pod: HelmPod;
+}
 
 /** The progress of a HelmChart that fleet manages. */
 export type HelmRun =
-  | (HelmFailure & {
-      readonly isThere: boolean;
-      /** Whether the job belongs to the current spec. k3s creates a new job for each change. */
-      readonly hasBegun: boolean;
-      /** Whether the existing job has succeeded. */
-      readonly isComplete: boolean;
-      /** False if the error is one of the pod, before Helm has run. */
-      readonly hasHelmFailed: boolean;
-      /** What holds up the start of the job's pod. */
-      readonly lastEvent?: string | undefined;
-    })
+  | (HelmJob &
+      HelmFailure & {
+        /** Whether the job belongs to the current spec. k3s creates a new job for each change. */
+        readonly hasBegun: boolean;
+        /** False if the error is one of the pod, before Helm has run. */
+        readonly hasHelmFailed: boolean;
+        /** What holds up the start of the job's pod. */
+        readonly lastEvent?: string | undefined;
+      })
   | { readonly unavailable: string };
-
-const objects = new ObjectTable(
-  {
-    kind: identity.kind,
-    name: identity.name,
-    uid: stringAt('.metadata.uid'),
-    /** On a HelmChart: the uid of its job before fleet's last change. */
-    previousJob: annotation(chartAnnotation),
-    complete: condition('Complete', 'status'),
-    ...helmPodFields,
-    owner: stringAt('.metadata.ownerReferences[*].uid'),
-    unscheduled: condition('PodScheduled', 'message'),
-  },
-  'object',
-);
-
-/** The pods of the other charts' jobs. Queried only after a failure. */
-const others = new ObjectTable(attemptFields, 'other');
 
 /**
  * Helm's error is in the release if one was created, else in the pod log.
  * @param namespace of the release
  */
-export function helmRun(name: string, namespace: string): Fact<HelmRun> {
+export function helmRun(name: string, namespace: string): ApiFact<HelmRun> {
   return {
     key: `kubernetes:helm-run:${namespace}/${name}`,
-    sh: sh`${releaseInfoFunction}
-${helmError}
-found=$(${kubectlGet('helmcharts.helm.cattle.io,jobs.batch,pods')} -n kube-system -l ${`${jobLabel}=${name}`} ${objects.output}) || exit 1
-printf '%s\\n' "$found" | ${withPodEvents(isCreating, 'kube-system')}
-release=$(${kubectlGet('secrets')} -n ${namespace} -l ${`owner=helm,name=${name}`} -L name,status,version --no-headers 2> /dev/null | awk '{ print "-", $0 }' | ${newestReleases})
-echo "release $release"
-case $release in
-*' failed '*) release=\${release#* * }; told ${namespace} ${name} "\${release%% *}" ;;
-*)
-  printf '%s\\n' "$found" | awk -F '\\t' '${objects.awk('kind')} == "Pod" && ${objects.awk('phase')} != "Succeeded" && ${objects.awk('exitCodes')} ~ /[1-9]/ { print ${objects.awk('name')} }' | while read -r pod; do
-    helm_error kube-system "$pod" | sed "s/^/log $pod /"
-    ${kubectlGet('pods')} -A -l ${`${jobLabel},${jobLabel}!=${name}`} ${others.output} < /dev/null
-  done ;;
-esac; true`,
-    parse: (answer) => parseHelmRun(answer, name),
+    read: (api) => readHelmRun(api, name, namespace),
+    unavailable: ({ message }) => ({ unavailable: message }),
     volatile: true,
   };
 }
 
-function parseHelmRun(answer: Answer, name: string): HelmRun {
-  const { stdout, code } = answer;
-  if (code !== 0) return { unavailable: lastError(answer) };
-  const rows = objects.rows(stdout);
-  const jobFor = (action: string) =>
-    rows.find((row) => row.kind === 'Job' && row.name === `helm-${action}-${name}`);
-  const chart = rows.find(({ kind }) => kind === 'HelmChart');
+async function readHelmRun(api: Api, name: string, namespace: string): Promise<HelmRun> {
+  const [job, releases] = await Promise.all([readHelmJob(api, name), listReleases(api, { namespace, name })]);
+  const { pod } = job;
+  const release = releases.get(`${namespace} ${name}`);
+  const status = release?.status ?? '';
+  const [error, others, lastEvent] = await Promise.all([
+    release?.status === 'failed'
+      ? releaseInfo(api, release).then(({ description }) => description)
+      : helmError(api, pod),
+    pod.failures > 0 ? listHelmPods(api, `${jobLabel},${jobLabel}!=${name}`) : [],
+    lastEvents(api, pod.isCreating, 'kube-system'),
+  ]);
+  const podError = pod.isStuck && pod.failures === 0 ? pod.waitingMessage : pod.unscheduled;
+  return {
+    ...job,
+    hasBegun: !job.isPaused && job.uid !== undefined && job.uid !== job.previousUid,
+    status,
+    hasHelmFailed: pod.failures > 0 || status === 'failed',
+    lastEvent: lastEvent(pod),
+    ...attemptsOf(pod, others),
+    // The running attempt may succeed.
+    ...(pod.isRunning ? { failures: 0 } : {}),
+    error: error || podError,
+  };
+}
+
+export async function readHelmJob(api: Api, name: string): Promise<HelmJob> {
+  const [namespace, labelSelector] = ['kube-system', `${jobLabel}=${name}`];
+  const [[chart], jobs, pods] = await Promise.all([
+    api.list({
+      path: chartsPath({ fieldSelector: `metadata.name=${name}` }),
+      pick: marksOf,
+      onlyMetadata: true,
+    }),
+    api.list({ path: apiPath('batch/v1', 'jobs', { namespace, labelSelector }), pick: jobOf }),
+    listHelmPods(api, labelSelector, namespace),
+  ]);
+  const jobFor = (action: string) => jobs.find((job) => job.name === `helm-${action}-${name}`);
   const job = jobFor('install');
   const current = jobFor('delete') ?? job;
-  // The pod of a replaced job may still be there, with its old failure.
-  const pod = rows.find(({ kind, owner }) => kind === 'Pod' && owner === current?.uid) ?? objects.row('');
-  const status = linesOf(stdout, 'release')[0]?.split(' ')[3] ?? '';
-  const log = linesOf(stdout, `log ${pod.name}`).join('\n');
-  const hasFailed = /[1-9]/.test(pod.exitCodes);
-  const isStuck = /BackOff|Err/.test(pod.waitingReason) && !hasFailed;
-  const unscheduled = pod.phase === 'Pending' ? pod.unscheduled : '';
-  const podError = isStuck ? pod.waitingMessage || pod.waitingReason : unscheduled;
   return {
     isThere: chart !== undefined,
-    hasBegun: job !== undefined && job.uid !== chart?.previousJob,
-    isComplete: job?.complete === 'True',
-    status,
-    hasHelmFailed: hasFailed || status === 'failed',
-    lastEvent: lastEventsIn(stdout)({ namespace: 'kube-system', name: pod.name }),
-    ...attemptsOf(pod, others.rows(stdout)),
-    // The running attempt may succeed.
-    ...(pod.runningSince === '' ? {} : { failures: 0 }),
-    error:
-      pod.phase === 'Succeeded' && status !== 'failed'
-        ? ''
-        : releaseField(stdout.split('\n'), 'because') || log || podError,
+    isPaused: chart?.isPaused === true,
+    uid: job?.uid,
+    previousUid: chart?.previousUid,
+    isComplete: job?.isComplete === true,
+    hasPods: pods.length > 0,
+    // The pod of a replaced job may still be there, with its old failure.
+    pod: pods.find(({ jobUid }) => jobUid === current?.uid) ?? noPod,
   };
+}
+
+function marksOf({ metadata: { annotations = {} } }: ApiObject): Pick<HelmJob, 'isPaused' | 'previousUid'> {
+  return {
+    isPaused: annotations[unmanagedAnnotation] === 'fleet',
+    previousUid: annotations[chartAnnotation],
+  };
+}
+
+function jobOf({
+  metadata: { name, uid },
+  status,
+}: ApiObject<unknown, { readonly conditions?: readonly Condition[] }>): Pick<
+  HelmJob,
+  'uid' | 'isComplete'
+> & { readonly name: string } {
+  return { name, uid, isComplete: conditionOf(status?.conditions, 'Complete')?.status === 'True' };
 }

@@ -1,4 +1,4 @@
-import { jobLabel } from '../../charts/facts/helm-charts.ts';
+import { jobLabel } from '../../charts/facts/helm-job-log.ts';
 import { type PodTrouble, podTrouble } from '../../facts/pod-trouble.ts';
 import { objectReady } from '../../rules/object-readiness.ts';
 import type { ClusterServices, ServedObject } from './cluster-services.ts';
