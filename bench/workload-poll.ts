@@ -2,11 +2,11 @@
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import pLimit from 'p-limit';
-import { kubectl } from '../src/k3s/rules/paths.ts';
 import { workloadsFact } from '../src/k3s/workloads/facts/workloads.ts';
-import { ControlPlane, provideKubernetes } from '../test/fleet/control-plane.ts';
-import { runCommand } from '../test/fleet/docker.ts';
-import { megabytes, seconds, table } from './figures.ts';
+import { ControlPlane } from '../test/fleet/control-plane.ts';
+import { readFrom } from '../test/kubernetes/api-with.ts';
+import { localReader } from '../test/kubernetes/local-reader.ts';
+import { megabytes, table } from './figures.ts';
 import type { Workbench } from './workbench.ts';
 
 const pods = 5000;
@@ -16,30 +16,22 @@ export async function workloadPoll({ folder }: Workbench, rounds: number): Promi
   const api = await ControlPlane.start('127.0.0.1');
   try {
     await pLimit(20).map(Array(pods).keys(), (index) => createPod(api, index));
-    const env = {
-      PATH: `${await provideKubernetes()}:${process.env.PATH}`,
-      HOME: folder,
-      KUBECONFIG: path.join(folder, 'audited'),
-    };
-    await writeFile(env.KUBECONFIG, api.kubeconfig('audited'));
+    const kubeconfig = path.join(folder, 'audited');
+    await writeFile(kubeconfig, api.kubeconfig('audited'));
+    const reader = localReader(kubeconfig);
     const rows: string[][] = [];
     for (let round = 0; round < rounds; round += 1) {
-      const fact = workloadsFact([], round === 0);
-      const [before, startedAt] = [(await api.auditedRequests()).length, performance.now()];
-      const answer = await runCommand('sh', ['-c', fact.sh.text.replaceAll(kubectl.text, 'kubectl')], {
-        env,
-      });
-      const reading = fact.parse(answer);
+      const startedAt = performance.now();
+      const reading = await readFrom(reader.for(), workloadsFact([], true));
       if ('unavailable' in reading) throw new Error(reading.unavailable);
-      const time = seconds([performance.now() - startedAt]);
       rows.push([
         `${round + 1}`,
-        `${(await api.auditedRequests()).length - before}`,
-        time,
-        megabytes(answer.stdout.length),
+        `${Math.round(performance.now() - startedAt)} ms`,
+        megabytes(process.memoryUsage.rss()),
       ]);
     }
-    return `\n### A poll of ${pods} pods\n\n${table(['poll', 'requests', 'time', 'sent to the control node'], rows)}`;
+    await reader.close();
+    return `\n### A poll of ${pods} pods\n\n${table(['poll', 'time', 'memory'], rows)}`;
   } finally {
     await api.stop();
   }

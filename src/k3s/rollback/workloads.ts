@@ -1,7 +1,6 @@
-import { linesOf } from '../../ansible/facts/answer-lines.ts';
 import { argumentsOf, flag, list } from '../../ansible/steps/arguments.ts';
 import { sh } from '../../core/shell.ts';
-import { askEach, askStable, type Fact } from '../../engine/fact.ts';
+import { type ApiFact, askEach, askStable, type Fact } from '../../engine/fact.ts';
 import { hostless } from '../../engine/phrase.ts';
 import { change, unchanged } from '../../engine/step.ts';
 import { importsInCluster } from '../node/import-watch.ts';
@@ -49,6 +48,14 @@ export const k3sRollbackBaselineStep = k3sStep({
   },
 });
 
+/** 0 without a record. */
+const recordSavedAtS: Fact<number> = {
+  key: 'rollout:record-time',
+  sh: sh`stat -c %Y ${recordPath} 2> /dev/null`,
+  parse: ({ stdout }) => Number(stdout),
+  volatile: 'cluster',
+};
+
 /**
  * A restored pod is Ready, with containers that are gone, until its kubelet reports. The baseline was saved before all containers ended.
  * @param nodes those whose containers have ended
@@ -56,20 +63,16 @@ export const k3sRollbackBaselineStep = k3sStep({
 export function workloadsSinceRollback(
   exempt: readonly string[],
   nodes: readonly string[],
-): Fact<WorkloadReading> {
+): ApiFact<WorkloadReading> {
   const fact = workloadsFact(exempt, true);
   return {
     ...fact,
     key: `${fact.key}:since-rollback`,
-    sh: sh`stat -c 'baseline %Y' ${recordPath} 2> /dev/null\n${fact.sh}`,
-    parse: (answer) => {
-      const reading = fact.parse(answer);
+    read: async (api, onHost) => {
+      const [reading, savedAtS] = await Promise.all([fact.read(api, onHost), onHost(recordSavedAtS)]);
       if ('unavailable' in reading) return reading;
-      const [nowS = 0, savedAtS = 0] = ['now', 'baseline'].map((name) =>
-        Number(linesOf(answer.stdout, name)[0] ?? 0),
-      );
       return withUnavailable(reading, ({ node, containerIds, runsForS }) =>
-        containerIds !== '' && nodes.includes(node) && runsForS > nowS - savedAtS
+        containerIds !== '' && nodes.includes(node) && runsForS > api.nowS() - savedAtS
           ? 'it has not started since the rollback'
           : undefined,
       );

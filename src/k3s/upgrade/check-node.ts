@@ -2,7 +2,6 @@ import { scaled } from '../../core/timeout-factor.ts';
 import { askEach, askStable, type Queries } from '../../engine/fact.ts';
 import { change, type Plan, unchanged } from '../../engine/step.ts';
 import { type Kept, kept } from '../facts/kept.ts';
-import { kubeletKubeconfig } from '../facts/nodes.ts';
 import { firstServerOf } from '../node/cluster-nodes.ts';
 import { importsOnNode } from '../node/import-watch.ts';
 import type { K3sNodeView } from '../node/node.ts';
@@ -87,26 +86,22 @@ export const k3sNodeCheckStep = nodeStep<Observed>({
       [
         controlledWait({
           what: `${name} to show that it runs pods`,
-          actsOn: through,
+          host: through,
           about: host.name,
-          fact: nodeReading(
-            name,
-            node.role === 'agent' ? kubeletKubeconfig(node.settings.k3sServerLocation) : undefined,
-          ),
+          fact: nodeReading(name),
           deadlineMs: (check.watchS + podTimeoutS + node.settings.nodeReadyTimeoutS) * 1000,
           delay: importsOnNode(node),
-          undo: deleteTestPod(name),
+          undo: [deleteTestPod(name)],
           initial: {},
           decide: (state, poll) => checkNode(terms, state, poll),
           timedOut: (reason) => nodeCheckFailed({ node: name, reason, staysAt }),
         }),
         {
-          kind: 'run',
+          kind: 'request',
           what: 'delete the test pod',
           host: through,
           danger: 'none',
-          anyExit: true,
-          script: deleteTestPod(name),
+          writes: [deleteTestPod(name)],
         },
       ],
       { changesNothing: true, imperative: true },

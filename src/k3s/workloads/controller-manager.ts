@@ -1,8 +1,7 @@
-import { sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
-import type { Fact } from '../../engine/fact.ts';
-import { apiGet } from '../facts/api-get.ts';
-import { kubectl } from '../rules/paths.ts';
+import type { ApiFact } from '../../engine/fact.ts';
+import { type ApiObject, apiPath } from '../../kubernetes/api-object.ts';
+import type { Collection } from '../../kubernetes/collection.ts';
 import type { Poll } from './controlled-wait.ts';
 
 /**
@@ -21,33 +20,33 @@ export interface WithLease {
   readonly lease?: Lease | undefined;
 }
 
-const leasePath = '/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/kube-controller-manager';
+const leases: Collection<Lease> = {
+  path: apiPath('coordination.k8s.io/v1', 'leases', {
+    namespace: 'kube-system',
+    fieldSelector: 'metadata.name=kube-controller-manager',
+  }),
+  pick: ({ spec }: ApiObject<{ readonly acquireTime?: string; readonly renewTime?: string }>) => {
+    const lease = {
+      acquiredAtMs: Date.parse(spec?.acquireTime ?? ''),
+      renewedAtMs: Date.parse(spec?.renewTime ?? ''),
+    };
+    return Number.isNaN(lease.acquiredAtMs + lease.renewedAtMs) ? undefined : lease;
+  },
+};
 
 /** A new leader fills its caches before its controllers start. */
 const startMs = 4000;
 /** A Lease stays behind if leader election is turned off. */
 const patienceS = 45;
 
-/** Adds the Lease to a fact of a server. */
-export function withLease<Reading extends object>(
-  fact: Fact<Reading>,
-  dataFolder: string,
-): Fact<Reading & WithLease> {
+/** Adds the Lease to a fact of a server. If it cannot be read, the fact is unavailable: a missing Lease would end the wait for a leader. */
+export function withLease<Reading extends object>(fact: ApiFact<Reading>): ApiFact<Reading & WithLease> {
   return {
     ...fact,
-    key: `${fact.key}:lease:${dataFolder}`,
-    sh: sh`printf 'lease %s\\n' "$(if command -v curl > /dev/null; then ${apiGet(`${dataFolder}/server`, leasePath)}
-else ${kubectl} get --raw ${leasePath} --request-timeout=${scaled(3)}s 2> /dev/null; fi)"
-${fact.sh}`,
-    parse: (answer) => {
-      const [line = ''] = /^lease .*\n/.exec(answer.stdout) ?? [];
-      const timeOf = (field: string): number =>
-        Date.parse(new RegExp(`"${field}":"([^"]+)"`).exec(line)?.[1] ?? '');
-      const lease = { acquiredAtMs: timeOf('acquireTime'), renewedAtMs: timeOf('renewTime') };
-      return {
-        ...fact.parse({ ...answer, stdout: answer.stdout.slice(line.length) }),
-        lease: Number.isNaN(lease.acquiredAtMs + lease.renewedAtMs) ? undefined : lease,
-      };
+    key: `${fact.key}:lease`,
+    read: async (api, onHost) => {
+      const [reading, [lease]] = await Promise.all([fact.read(api, onHost), api.list(leases)]);
+      return { ...reading, lease };
     },
   };
 }

@@ -1,7 +1,7 @@
 import type { Action } from '../../engine/action.ts';
 import { dangerSubject } from '../../engine/danger.ts';
 import type { ShortDiff } from '../../engine/diff.ts';
-import { askEach, type Fact } from '../../engine/fact.ts';
+import { type ApiFact, askEach } from '../../engine/fact.ts';
 import { type Impact, type ImpactCheck, impactCheck } from '../../engine/impact.ts';
 import type { K3sNode } from '../facts/nodes.ts';
 import { firstServerOf, type ServerAnswer } from '../node/cluster-nodes.ts';
@@ -72,7 +72,7 @@ export function drainActions(
   let isLed = false;
   const moved = controlledWait({
     ...wait,
-    fact: withLease(wait.fact, view.peer(server ?? view.host).settings.k3sServerLocation),
+    fact: withLease(wait.fact),
     what: `replicas to leave ${node.name} one at a time`,
     isOptional: ofWave?.goesBack,
     initial: notMoved,
@@ -99,15 +99,15 @@ export function drainActions(
   ];
 }
 
-function drainedWorkloads(view: K3sNodeView): Fact<WorkloadReading> {
+function drainedWorkloads(view: K3sNodeView): ApiFact<WorkloadReading> {
   const { workloadExempt, workloadSurge } = firstServerOf(view).settings;
   const fact = workloadsFact(workloadExempt, false);
   if (workloadSurge) return fact;
   return {
     ...fact,
     key: `${fact.key}:without-surge`,
-    parse: (answer) => {
-      const reading = fact.parse(answer);
+    read: async (api, onHost) => {
+      const reading = await fact.read(api, onHost);
       return 'unavailable' in reading ? reading : withoutSurge(reading);
     },
   };

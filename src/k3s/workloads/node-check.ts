@@ -1,13 +1,13 @@
 import { usageError } from '../../core/errors.ts';
 import { listed } from '../../core/words.ts';
-import { lastError } from '../facts/last-error.ts';
 import { podTrouble } from '../facts/pod-trouble.ts';
 import type { Decision, Poll } from './controlled-wait.ts';
 import { nodeCheckFailed, pressureWatchInvalid, testPodUnstarted } from './error-codes.ts';
-import type { ObjectRow } from './facts/columns.ts';
-import { failureText, hasEnded, healthOf, type NodeReading } from './facts/node-health.ts';
+import type { ListedNode } from './facts/listed-node.ts';
+import { failureText, hasEnded, type ListedPod } from './facts/listed-pod.ts';
+import type { NodeReading } from './facts/node-health.ts';
 import type { NodeHealth } from './facts/rollout-record.ts';
-import { createTestPod, deleteTestPod, listEvents, sandboxErrorIn, testPodName } from './facts/test-pod.ts';
+import { createTestPod, deleteTestPod, testPodName } from './facts/test-pod.ts';
 
 /** Decides from the reports of its kubelet whether a restarted node runs pods as well as before. */
 
@@ -22,8 +22,6 @@ export function pressureWatchS(text: string | undefined): number {
 }
 
 const watchPollS = 2;
-/** For this long the test pod is polled without a pause to speak of, because every node adds its start to the rollout. */
-const usualPodStartS = 3;
 
 export interface NodeCheck {
   readonly before: NodeHealth;
@@ -38,12 +36,13 @@ export interface NodeCheck {
 
 export interface CheckState {
   readonly createdAtS?: number;
-  readonly asksForEvents?: true;
+  /** The reading may lag behind the creation, so a pod that is missing is only gone once it was there. */
+  readonly isSeen?: true;
   /** Present once the test pod has shown all that it can. */
   readonly result?: { readonly whyUntested?: string };
 }
 
-export function newPressure(before: NodeHealth, now: NodeHealth): readonly string[] {
+export function newPressure(before: NodeHealth, now: Pick<NodeHealth, 'pressure'>): readonly string[] {
   return now.pressure.filter((type) => !before.pressure.includes(type));
 }
 
@@ -56,14 +55,13 @@ export function checkNode(
   const { before, watchS } = check;
   const harm = harmIn(reading, check);
   if (harm !== undefined) return { state, failure: failed(check, reading, harm) };
-  if (before.isReady && reading.node.ready !== 'True') return { state, waitsFor: 'it is not Ready' };
+  if (before.isReady && !reading.node.isReady) return { state, waitsFor: 'it is not Ready' };
   // A node without a network plugin cannot start the pod.
   const decision =
     before.isReady && state.result === undefined
       ? testWithPod(check, state, { ...poll, reading })
       : { state };
-  if (decision.waitsFor !== undefined || decision.failure !== undefined)
-    return { ...decision, nextPollInMs: poll.elapsedS < usualPodStartS ? 100 : undefined };
+  if (decision.waitsFor !== undefined || decision.failure !== undefined) return decision;
   if (poll.elapsedS < watchS)
     return {
       ...decision,
@@ -82,19 +80,17 @@ function failed({ staysAt }: NodeCheck, { node }: NodeReading, reason: string): 
 }
 
 /** Only a resource that the change has reduced counts: for any other, the node was full before, or the scheduler has filled it. */
-function reducedResources(before: NodeHealth, node: ObjectRow): readonly string[] {
-  return Object.entries(healthOf(node, []).allocatable).flatMap(([name, amount]) =>
+function reducedResources(before: NodeHealth, node: ListedNode): readonly string[] {
+  return Object.entries(node.health.allocatable).flatMap(([name, amount]) =>
     amount < (before.allocatable[name] ?? 0) ? name : [],
   );
 }
 
 function harmIn({ node, pods }: NodeReading, { before, isRepeated }: NodeCheck): string | undefined {
-  const now = healthOf(node, []);
-  const pressure = newPressure(before, now).map(
-    (type) => `${type} (${node.conditions.find((one) => one.type === type)?.message})`,
-  );
+  const now = node.health;
+  const pressure = newPressure(before, now).map((type) => `${type} (${node.pressureMessages[type]})`);
   const reduced = reducedResources(before, node);
-  const showsPressure = ({ name, failureReason, failureMessage }: ObjectRow): boolean =>
+  const showsPressure = ({ name, failureReason, failureMessage }: ListedPod): boolean =>
     failureReason === 'Evicted' &&
     // A pod is also evicted for exceeding its own limit.
     failureMessage.includes('The node ') &&
@@ -106,7 +102,7 @@ function harmIn({ node, pods }: NodeReading, { before, isRepeated }: NodeCheck):
       (pod) => showsPressure(pod) || reduced.some((resource) => pod.failureReason === `OutOf${resource}`),
     );
   const running = pods.filter(
-    (pod) => !hasEnded(pod) && pod.deletedAtS === undefined && pod.name !== testPodName(node.name),
+    (pod) => !hasEnded(pod) && !pod.isTerminating && pod.name !== testPodName(node.name),
   ).length;
   const { pods: admitted = 0 } = now.allocatable;
   const reasons = [
@@ -122,7 +118,7 @@ function harmIn({ node, pods }: NodeReading, { before, isRepeated }: NodeCheck):
 function testWithPod(
   check: NodeCheck,
   state: CheckState,
-  { reading, elapsedS, answer, delay }: Poll<NodeReading>,
+  { reading, elapsedS, results, delay }: Poll<NodeReading>,
 ): Decision<CheckState> {
   const { node, pods } = reading;
   const pod = pods.find(({ name }) => name === testPodName(node.name));
@@ -135,34 +131,29 @@ function testWithPod(
     if (pod !== undefined)
       return isLate
         ? ended('an earlier test pod cannot be deleted')
-        : { state, waitsFor, script: deleteTestPod(node.name) };
+        : { state, waitsFor, writes: [deleteTestPod(node.name)] };
     const requests = reducedResources(check.before, node).filter((resource) => resource !== 'pods');
-    return { state: { createdAtS: elapsedS }, waitsFor, script: createTestPod(node, check.image, requests) };
+    return {
+      state: { createdAtS: elapsedS },
+      waitsFor,
+      writes: [createTestPod(node, check.image, requests)],
+    };
   }
-  if (pod === undefined)
-    return ended(
-      answer === undefined || answer.code === 0
-        ? 'its test pod is gone'
-        : `its test pod cannot be created: ${lastError(answer)}`,
-    );
+  if (pod === undefined) {
+    const refusal = results?.[0]?.failure;
+    if (refusal !== undefined) return ended(`its test pod cannot be created: ${refusal.message}`);
+    return state.isSeen || isLate ? ended('its test pod is gone') : { state, waitsFor };
+  }
   // `harmIn` has excused these refusals.
   if (pod.phase === 'Running' || /^(?:OutOf|Evicted$)/.test(pod.failureReason)) return ended();
   if (pod.failureReason !== '') return { state, failure: failed(check, reading, failureText(pod)) };
   // The pod gets its full time once its image is there.
-  if (delay !== undefined) return { state: { createdAtS: elapsedS }, waitsFor };
+  if (delay !== undefined) return { state: { createdAtS: elapsedS, isSeen: true }, waitsFor };
   // Any error of a container shows that it has a sandbox.
-  const trouble = podTrouble({ status: pod, madeAtS: 0, nodeName: node.name }, 0);
+  const trouble = podTrouble({ status: pod.status ?? {}, madeAtS: 0, nodeName: node.name }, 0);
   if (trouble?.isError === true) return ended(`its test pod has a sandbox, but ${trouble.reason}`);
-  if (elapsedS - state.createdAtS < usualPodStartS) return { state, waitsFor };
-  const events = state.asksForEvents && answer?.code === 0 ? answer.stdout : undefined;
-  const cause = sandboxErrorIn(events ?? '');
-  const sandboxError = cause && `its test pod gets no sandbox: ${cause}`;
-  if (!isLate || events === undefined)
-    return {
-      state: { ...state, asksForEvents: true },
-      waitsFor: sandboxError ?? waitsFor,
-      script: listEvents(pod),
-    };
+  const sandboxError = reading.sandboxError && `its test pod gets no sandbox: ${reading.sandboxError}`;
+  if (!isLate) return { state: { ...state, isSeen: true }, waitsFor: sandboxError ?? waitsFor };
   return sandboxError === undefined
     ? ended(`its test pod has not started within ${check.podTimeoutS} s`)
     : { state, failure: failed(check, reading, sandboxError) };

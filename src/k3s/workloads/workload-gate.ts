@@ -232,9 +232,13 @@ export class WorkloadGate {
     const { gate, warning } = reviewed(this.#state, reading);
     if (warning !== undefined) this.run.warn(warning);
     await this.#advance(gate);
-    const mayHaveLeftPod = gate.inherited?.nodes.some(({ check }) => check !== undefined) === true;
-    if (mayHaveLeftPod && this.#done.has('lock') && this.#isFirst('clean-up'))
-      await this.#send([deleteTestPod()]);
+    const deletions = (gate.inherited?.nodes ?? []).flatMap(({ node, check }) =>
+      check ? deleteTestPod(node) : [],
+    );
+    if (deletions.length > 0 && this.#done.has('lock') && this.#isFirst('clean-up'))
+      await this.run.perform(this.#watch.server, [
+        { kind: 'request', what: 'delete the test pods', writes: [deletions] },
+      ]);
     return reading;
   }
 

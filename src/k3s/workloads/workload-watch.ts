@@ -14,7 +14,6 @@ export class WorkloadWatch {
   #downNodes: ReadonlySet<string> = new Set();
   /** The one that answered last is the first. */
   #servers: readonly string[];
-  #hasLonghorn = true;
   #last: { readonly state: WorkloadState; readonly atMs: number } | undefined;
   /** The boot of its node in which the containers of a pod were first seen. */
   readonly #boots = new Map<string, string | undefined>();
@@ -96,11 +95,10 @@ export class WorkloadWatch {
   }
 
   get #fact(): ReturnType<typeof workloadsFact> {
-    return workloadsFact(this.settings.workloadExempt, this.#hasLonghorn);
+    return workloadsFact(this.settings.workloadExempt, true);
   }
 
   #accept(reading: WorkloadState): WorkloadState {
-    this.#hasLonghorn = reading.workloads.some(({ kind }) => kind === 'Volume');
     for (const { uid, degraded } of reading.workloads)
       if (degraded?.rebuilt !== undefined)
         this.#rebuilt.set(uid, Math.max(degraded.rebuilt, this.#rebuilt.get(uid) ?? 0));

@@ -1,12 +1,17 @@
-import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
-import { sh } from '../../../src/core/shell.ts';
-import { isLate, lastEventsIn, withPodEvents } from '../../../src/k3s/facts/pod-events.ts';
-import { binaryPath } from '../../../src/k3s/rules/paths.ts';
-import { app, starting, stateOf } from '../workloads/objects.ts';
+import { lastEvents } from '../../../src/k3s/facts/pod-events.ts';
+import { ApiFailure } from '../../../src/kubernetes/api-failure.ts';
+import { apiWith } from '../../kubernetes/api-with.ts';
+import { app, eventsOf, readState, starting } from '../workloads/objects.ts';
 
-const event = (year: number, type: string, reason: string, message: string = reason): string =>
-  `pod-event ${year}-01-01T00:00:00Z\tshop\tweb-0\t${type}\t${reason}\t${message}\n`;
+const pod = { namespace: 'shop', name: 'web-0' };
+const event = (year: number, type: string, reason: string, message: string = reason) => ({
+  involvedObject: pod,
+  lastTimestamp: `${year}-01-01T00:00:00Z`,
+  type,
+  reason,
+  message,
+});
 const sandbox = event(
   2002,
   'Warning',
@@ -14,33 +19,30 @@ const sandbox = event(
   `rpc error: code = Unknown desc = no sandbox "${'a'.repeat(64)}": runc failed`,
 );
 
-it.each<[string, number, string, string | undefined]>([
+it.each<[string, number, object[] | ApiFailure, string | undefined]>([
   [
     'the newest warning',
     2000,
-    sandbox + event(2001, 'Warning', 'FailedMount') + event(2003, 'Normal', 'SandboxChanged'),
+    [sandbox, event(2001, 'Warning', 'FailedMount'), event(2003, 'Normal', 'SandboxChanged')],
     'no sandbox: runc failed',
   ],
-  ['a combined event', 2000, event(2001, 'Warning', 'Failed', '(combined from similar events): no'), 'no'],
-  ['a pull after a warning', 2000, sandbox + event(2003, 'Normal', 'Pulling'), 'Pulling'],
-  ['nothing after a start', 2000, sandbox + event(2003, 'Normal', 'Started'), undefined],
-  ['nothing of an earlier pod', 2003, sandbox, undefined],
-  ['nothing for a new pod', 2999, event(2999, 'Warning', 'FailedMount'), undefined],
-])('the events show %s', (_, year, events, expected) => {
-  const created = `${year}-01-01T00:00:00Z`;
-  const script = sh`k3s() { printf %s ${events}; false; }; echo ${created} | ${withPodEvents(isLate(sh`$1`))}`;
-  const stdout = execFileSync('sh', ['-c', script.text.replace(binaryPath, 'k3s')], { encoding: 'utf8' });
-  expect(stdout.split('\n')[0]).toBe(created);
-  expect(
-    lastEventsIn(stdout)({ namespace: 'shop', name: 'web-0', createdAtS: Date.parse(created) / 1000 }),
-  ).toBe(expected);
+  ['a combined event', 2000, [event(2001, 'Warning', 'Failed', '(combined from similar events): no')], 'no'],
+  ['a pull after a warning', 2000, [sandbox, event(2003, 'Normal', 'Pulling')], 'Pulling'],
+  ['nothing after a start', 2000, [event(2002, 'Normal', 'Started'), sandbox], undefined],
+  ['nothing of an earlier pod', 2003, [sandbox], undefined],
+  ['nothing if they cannot be listed', 2000, new ApiFailure('refused'), undefined],
+])('the events show %s', async (_, year, events, expected) => {
+  const lastEvent = await lastEvents(apiWith({ '/api/v1/events': events }), true);
+  expect(lastEvent({ ...pod, createdAtS: Date.UTC(year) / 1000 })).toBe(expected);
 });
 
-it('the pods of workloads have their events', () => {
-  const mount = event(2999, 'Warning', 'FailedMount', 'no such secret');
-  const { workloads } = stateOf(
-    app([{ ...starting('a', 60), conditions: [{ type: 'Ready', status: 'False' }] }]),
-    mount,
-  );
-  expect(workloads[0]?.pods[0]?.reason).toBe('it has not started: no such secret');
+it.each([
+  [60, 'it has not started: no such secret'],
+  [5, 'it is starting'],
+])('the pod of a workload that is %i s old: %s', async (ageS, reason) => {
+  const containerStatuses = [{ state: { waiting: { reason: 'ContainerCreating' } } }];
+  const { workloads } = await readState(app([{ ...starting('a', ageS), containerStatuses }]), {
+    '/api/v1/events': eventsOf('web-0', [['FailedMount', 'no such secret']]),
+  });
+  expect(workloads[0]?.pods[0]?.reason).toBe(reason);
 });

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import { awaitWorkloads, workloadsSinceRollback } from '../../../src/k3s/rollback/workloads.ts';
 import { baselineOf } from '../../../src/k3s/workloads/baseline.ts';
-import { ago, answerOf, app, type Cells, crashing, starting, stateOf } from '../workloads/objects.ts';
+import { readFrom } from '../../kubernetes/api-with.ts';
+import { ago, app, type Cells, crashing, servedOf, starting, stateOf } from '../workloads/objects.ts';
 
 const runsFor = (seconds: number, node = 'a'): Cells => ({ node, starts: ago(seconds), containerIds: 'id' });
 
@@ -15,10 +16,10 @@ test.each<[what: string, pod: Cells, isInBaseline: boolean, elapsedS: number, ou
   ['may always have crashed', crashing('a'), false, 90, /^RESTORED_WORKLOAD_DOWN/],
   ['is starting', starting('a'), false, 90, /0 of 1 replicas/],
   ['never gets ready', starting('a'), false, 300, /^RESTORED_WORKLOAD_DOWN/],
-])('a restored pod that %s', (_what, pod, isInBaseline, elapsedS, outcome) => {
-  const reading = workloadsSinceRollback([], ['a', 'b']).parse(
-    answerOf(app([pod]), `baseline ${Date.parse(ago(100)) / 1000}\n`),
-  );
+])('a restored pod that %s', async (_what, pod, isInBaseline, elapsedS, outcome) => {
+  const reading = await readFrom(servedOf(app([pod])), workloadsSinceRollback([], ['a', 'b']), () => ({
+    stdout: `${Date.parse(ago(100)) / 1000}\n`,
+  }));
   const { waitsFor, warning } = awaitWorkloads(isInBaseline ? baselineOf(stateOf(app(['a']))) : [], 600, {
     reading,
     elapsedS,

@@ -16,9 +16,9 @@ import { clusterWaves } from '../../../src/k3s/rollout/cluster-waves.ts';
 import { podTrafficCuts } from '../../../src/k3s/rules/fetched-settings.ts';
 import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
 import { rolloutRecord } from '../../../src/k3s/workloads/facts/rollout-record.ts';
-import { inShell } from '../../kubernetes/api-with.ts';
+import { readFrom } from '../../kubernetes/api-with.ts';
 import { type Nodes, nodesOf } from '../rules/inventory-of.ts';
-import { app, type Cells, crashing, answerOf as listing, node as nodeRow } from '../workloads/objects.ts';
+import { app, type Cells, crashing, node as nodeRow, servedOf } from '../workloads/objects.ts';
 
 /** From the answers and previews of hosts to the waves that the engine gets. */
 
@@ -815,7 +815,7 @@ describe('the workload gate', () => {
       askAgain: async (_host, fact) => {
         if (fact.key === rolloutRecord.key) return undefined;
         seen.lists += 1;
-        return inShell(fact).parse(listing([...names.map((name) => nodeRow(name)), ...cluster.objects]));
+        return readFrom(servedOf([...names.map((name) => nodeRow(name)), ...cluster.objects]), fact);
       },
       perform: async () => undefined,
       wait: async () => {},

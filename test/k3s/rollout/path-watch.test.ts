@@ -11,8 +11,9 @@ import type { Disruption } from '../../../src/k3s/workloads/disruption.ts';
 import { editOf } from '../../../src/k3s/workloads/edits.ts';
 import { rolloutRecord } from '../../../src/k3s/workloads/facts/rollout-record.ts';
 import { WorkloadGate } from '../../../src/k3s/workloads/workload-gate.ts';
+import { readFrom } from '../../kubernetes/api-with.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
-import { app, answerOf as listing, node as nodeRow } from '../workloads/objects.ts';
+import { app, node as nodeRow, servedOf } from '../workloads/objects.ts';
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ['Date'] }));
 afterEach(() => void vi.useRealTimers());
@@ -56,7 +57,7 @@ async function clusterWith(vars: Record<string, unknown> = {}) {
       );
     if (fact === rolloutRecord) return fact.parse({ stdout: record, stderr: '', code: 0 });
     if (/^(?:dns|kubelets)/.test(kind ?? '')) return undefined;
-    return fact.parse(listing([...names.map((name) => nodeRow(name)), ...app(['a1'])]));
+    return readFrom(servedOf([...names.map((name) => nodeRow(name)), ...app(['a1'])]), fact);
   };
   const ask = async (host: string, fact: Fact<unknown>) => answer(host, fact);
   const run = {

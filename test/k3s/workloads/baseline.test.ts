@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { baselineOf, shortfalls } from '../../../src/k3s/workloads/baseline.ts';
-import { workloadsFact } from '../../../src/k3s/workloads/facts/workloads.ts';
 import { shortfallText } from '../../../src/k3s/workloads/unavailable.ts';
+import { ApiFailure } from '../../../src/kubernetes/api-failure.ts';
 import {
   ago,
   app,
@@ -13,7 +13,9 @@ import {
   node,
   podsOf,
   pressure,
+  readState,
   restarted,
+  servedOf,
   starting,
   stateOf,
   terminating,
@@ -109,13 +111,16 @@ describe('the gate waits for', () => {
   });
 
   it.each([
-    ['attached\thealthy', 'attached\tdegraded', 'Longhorn volume longhorn/v was healthy, and it is degraded'],
-    ['attached\thealthy', 'detached\tfaulted', 'Longhorn volume longhorn/v was healthy, and it is faulted'],
-    ['attached\thealthy', 'detached\tunknown', ''],
-    ['attached\tdegraded', 'attached\tdegraded', ''],
-  ])('a Longhorn volume only if it was healthy and is in use: %j, then %j', (before, after, text) => {
-    const volume = (status: string) => stateOf([], `longhorn Volume\tlonghorn\tv\tuid\t${status}\n`);
-    expect(shortfallText(shortfalls(baselineOf(volume(before)), volume(after)))).toBe(text);
+    ['attached healthy', 'attached degraded', 'Longhorn volume longhorn/v was healthy, and it is degraded'],
+    ['attached healthy', 'detached faulted', 'Longhorn volume longhorn/v was healthy, and it is faulted'],
+    ['attached healthy', 'detached unknown', ''],
+    ['attached degraded', 'attached degraded', ''],
+  ])('a Longhorn volume only if it was healthy and is in use: %j, then %j', async (before, after, text) => {
+    const volume = (status: string) => {
+      const [state, robustness] = status.split(' ');
+      return readState([], longhornVolume([], undefined, { state, robustness }));
+    };
+    expect(shortfallText(shortfalls(baselineOf(await volume(before)), await volume(after)))).toBe(text);
   });
 });
 
@@ -163,9 +168,13 @@ describe('the gate does not wait for', () => {
       [budget(manager, 1)],
     ],
     ['a pod that is back after a reboot', web, app([restarted('a', 1, 1, 'Unknown'), 'b'])],
-    ['an exempt workload', app(['a'], { name: 'exempt-1' }), app([crashing('a')], { name: 'exempt-1' })],
   ])('%s', (_, before, after) => {
     expect(awaited(before, after)).toBe('');
+  });
+
+  it('an exempt workload', async () => {
+    const { workloads } = await readState([...web, ...app(['a'], { name: 'exempt-1' })]);
+    expect(workloads.map(({ name }) => name)).toEqual(['shop/web']);
   });
 });
 
@@ -179,15 +188,15 @@ it('the next baseline takes up new replicas, and forgets no missing one', () => 
   ]);
 });
 
-it.each([
-  ['ended 1\nnow 1\n', 0],
-  ['ended 0\nnow 1\n', 1],
-  ['now 1\n', 0],
-])('a failed request is not a cluster without workloads: %j, %i', (stdout, code) => {
-  expect(workloadsFact([], true).parse({ stdout, stderr: 'refused\n', code })).toEqual({
-    unavailable: 'refused',
-  });
-});
+it.each(Object.keys({ ...servedOf([]), ...longhornVolume(['a']) }))(
+  'a failed request is not a cluster without workloads: %s',
+  async (path) => {
+    const failure = new ApiFailure('refused', { status: 503 });
+    expect(await readState([], { ...longhornVolume(['a']), [path]: failure })).toEqual({
+      unavailable: 'refused',
+    });
+  },
+);
 
 it('the pods of an Argo Rollout do not belong to the Deployment of the same name', () => {
   const rollout = (pods: (string | Cells)[]) => [
@@ -218,11 +227,10 @@ it('an eviction by the kubelet is named, with the pressure of its node', () => {
   );
 });
 
-it('a Longhorn replica on a node that a user has cordoned is excused, but no other, also after the next wave', () => {
+it('a Longhorn replica on a node that a user has cordoned is excused, but no other, also after the next wave', async () => {
   const volume = (...stopped: string[]) =>
-    stateOf([node('a', { unschedulable: true })], longhornVolume(stopped));
-  const baseline = baselineOf(volume('a'), baselineOf(volume()));
-  expect(
-    [['a'], ['b'], ['a', 'b']].map((stopped) => shortfalls(baseline, volume(...stopped)).length),
-  ).toEqual([0, 1, 1]);
+    readState([node('a', { unschedulable: true })], longhornVolume(stopped));
+  const baseline = baselineOf(await volume('a'), baselineOf(await volume()));
+  const states = await Promise.all([volume('a'), volume('b'), volume('a', 'b')]);
+  expect(states.map((state) => shortfalls(baseline, state).length)).toEqual([0, 1, 1]);
 });

@@ -1,3 +1,5 @@
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { StampedEvent } from '../../../src/engine/event.ts';
@@ -11,6 +13,8 @@ import {
 } from '../../fleet/control-plane.ts';
 import { defaultK3sVersion, realReleases } from '../../fleet/k3s-artifacts.ts';
 import { variant, withVariants } from '../../fleet/variants.ts';
+import { readFrom } from '../../kubernetes/api-with.ts';
+import { localReader } from '../../kubernetes/local-reader.ts';
 import { type Ended, errorsOf, ofKind } from '../../up/fleet-cli.ts';
 import { type Lab, on, startLab } from '../../up/lab.ts';
 import { seed } from '../../up/random-moments.ts';
@@ -644,11 +648,14 @@ describe.skipIf(needs !== undefined || realReleases() !== undefined)(
     );
 
     test(
-      'reads Longhorn’s volumes where that resource exists, with a request for each resource',
+      'reads Longhorn’s volumes where that resource exists, and follows watches after the first reading',
       variant,
       async () => {
-        const fact = workloadsFact([], true);
-        const read = async () => fact.parse(await lab.nodes.exec(lab.nodes.node('server-1'), fact.sh.text));
+        const folder = await mkdtemp(path.join(tmpdir(), 'fleet-kubeconfig-'));
+        await writeFile(path.join(folder, 'config'), api.kubeconfig('audited'));
+        const reader = localReader(path.join(folder, 'config'));
+        onTestFinished(() => reader.close().then(() => rm(folder, { recursive: true })));
+        const read = () => readFrom(reader.for(), workloadsFact([], true));
         expect(await read()).toMatchObject({ workloads: [] });
         const schema = { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } };
         for (const kind of ['Volume', 'Replica', 'Engine']) {
@@ -696,8 +703,7 @@ describe.skipIf(needs !== undefined || realReleases() !== undefined)(
         const before = (await api.auditedRequests()).length;
         await read();
         const requests = (await api.auditedRequests()).slice(before);
-        expect(requests, requests.join(' ')).toHaveLength(13);
-        expect(requests.filter((url) => /limit=(?!1\b)/.test(url))).toEqual([]);
+        expect(requests.filter((url) => !/limit=1$|watch=1/.test(url))).toEqual([]);
       },
     );
   },

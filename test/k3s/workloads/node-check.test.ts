@@ -2,7 +2,10 @@ import { expect, it } from 'vitest';
 import { nodeReading } from '../../../src/k3s/workloads/facts/node-health.ts';
 import { sandboxImage, testPodName } from '../../../src/k3s/workloads/facts/test-pod.ts';
 import { type CheckState, checkNode, pressureWatchS } from '../../../src/k3s/workloads/node-check.ts';
-import { answerOf, type Cells, node, podsOf, pressure, stateOf } from './objects.ts';
+import { ApiFailure } from '../../../src/kubernetes/api-failure.ts';
+import type { ApiWrite } from '../../../src/kubernetes/api-write.ts';
+import { readFrom } from '../../kubernetes/api-with.ts';
+import { type Cells, eventsOf, node, podsOf, pressure, servedOf, stateOf } from './objects.ts';
 
 const allocatable = { pods: '110', cpu: '2', memory: '4Gi' };
 const less = (more: object): Cells => ({ allocatable: { ...allocatable, ...more } });
@@ -13,8 +16,8 @@ const rejected = (failureReason: string, failureMessage = 'Pod was rejected'): C
   failureMessage,
 });
 const evicted = rejected('Evicted', 'The node was low on resource: memory.');
-const pending = { phase: 'Pending' };
-const noSandbox = 'event FailedCreatePodSandBox\tplugin flannel failed\n';
+const pending = { phase: 'Pending', ready: 'False' };
+const noSandbox = [['FailedCreatePodSandBox', 'plugin flannel failed']] as const;
 
 interface Case {
   readonly before?: Cells;
@@ -27,13 +30,15 @@ interface Case {
   readonly pods?: Cells[];
   /** `null` if it cannot be created. */
   readonly pod?: Cells | null;
-  readonly events?: string;
+  readonly events?: Parameters<typeof eventsOf>[1];
+  /** When the readings show the pod. */
+  readonly listedAtS?: number;
   /** When the import of an archive ends. */
   readonly importsForS?: number;
 }
 
 /** Polls once a second. */
-function checked({
+async function checked({
   before,
   after = before,
   atS = 0,
@@ -44,6 +49,7 @@ function checked({
   pod = {},
   events,
   importsForS = 0,
+  listedAtS = 0,
 }: Case) {
   const objects = (own: Cells | undefined, more: Cells[]) => [
     node('a', { allocatable, ...own }),
@@ -51,10 +57,10 @@ function checked({
   ];
   const { health } = stateOf(objects(before, oldPods)).nodes.get('a') ?? expect.unreachable();
   let state: CheckState = {};
-  let script = '';
+  const writes: ApiWrite[] = [];
   for (let elapsedS = 0; elapsedS < 99; elapsedS += 1) {
     const test =
-      script === '' || pod === null
+      writes.length === 0 || pod === null || elapsedS < listedAtS
         ? []
         : [
             {
@@ -64,28 +70,28 @@ function checked({
               ...(elapsedS < atS && events ? pending : pod),
             },
           ];
-    const reading = nodeReading('a').parse(
-      answerOf(objects(elapsedS < atS ? before : after, [...pods, ...test]), '', []),
+    const reading = await readFrom(
+      {
+        ...servedOf(objects(elapsedS < atS ? before : after, [...pods, ...test]), []),
+        '/api/v1/namespaces/kube-system/events': eventsOf(testPodName('a'), events ?? []),
+      },
+      nodeReading('a'),
     );
-    const answer = {
-      stdout: script.includes('get events') ? (events ?? '') : '',
-      stderr: 'exceeded quota',
-      code: Number(pod === null),
-    };
+    const failure = pod === null ? new ApiFailure('exceeded quota', { status: 403 }) : undefined;
     const decision = checkNode(
       { before: health, watchS, podTimeoutS: 45, isRepeated, image: 'pause' },
       state,
       {
         reading,
         elapsedS,
-        answer,
+        results: writes.map((write) => ({ write, failure })),
         delay: elapsedS < importsForS ? { reason: 'importing', isStalled: false } : undefined,
       },
     );
     state = decision.state;
-    script += decision.script?.text ?? '';
+    writes.push(...(decision.writes ?? []).flat());
     if (decision.waitsFor === undefined)
-      return { elapsedS, script, failure: decision.failure?.message, warning: decision.warning?.message };
+      return { elapsedS, writes, failure: decision.failure?.message, warning: decision.warning?.message };
   }
   return undefined;
 }
@@ -135,12 +141,13 @@ it.each<[string, Case, string]>([
     { pod: pending, events: noSandbox },
     'gets no sandbox: plugin flannel failed',
   ],
-])('a node fails for %s', (_, given, reason) => {
-  expect(checked(given)?.failure).toContain(reason);
+])('a node fails for %s', async (_, given, reason) => {
+  expect((await checked(given))?.failure).toContain(reason);
 });
 
 it.each<[string, Case, number]>([
   ['a healthy node', {}, 1],
+  ['one whose pod is listed late', { listedAtS: 3 }, 3],
   ['a watched one', { watchS: 20 }, 20],
   ['one that was full', { before: less({ pods: '2' }), pod: rejected('OutOfpods') }, 1],
   [
@@ -165,11 +172,12 @@ it.each<[string, Case, number]>([
   ['one whose sandbox fails only at first', { events: noSandbox, atS: 30 }, 30],
   ['one that imports its images first', { events: noSandbox, importsForS: 60, atS: 90 }, 90],
   ['one that starts pods during an import', { importsForS: 60, watchS: 20 }, 20],
-])('%s passes', (_, given, elapsedS) => {
-  expect(checked(given)).toMatchObject({ elapsedS, failure: undefined, warning: undefined });
+])('%s passes', async (_, given, elapsedS) => {
+  expect(await checked(given)).toMatchObject({ elapsedS, failure: undefined, warning: undefined });
 });
 
 it.each<[Case, string]>([
+  [{ listedAtS: 99 }, 'its test pod is gone'],
   [{ pod: null }, 'cannot be created: exceeded quota'],
   [
     {
@@ -180,19 +188,21 @@ it.each<[Case, string]>([
     },
     'pause cannot be pulled',
   ],
-  [{ pod: pending, events: `${noSandbox}event Pulling\t\n` }, 'has not started within 45 s'],
-])('%j is only a warning', (given, reason) => {
-  expect(checked(given)).toMatchObject({ failure: undefined, warning: expect.stringContaining(reason) });
+  [{ pod: pending, events: [...noSandbox, ['Pulling', '']] }, 'has not started within 45 s'],
+])('%j is only a warning', async (given, reason) => {
+  expect(await checked(given)).toMatchObject({
+    failure: undefined,
+    warning: expect.stringContaining(reason),
+  });
 });
 
-it('a node that is no longer Ready does not pass', () => {
-  expect(checked({ after: { ready: 'False' } })).toBeUndefined();
+it('a node that is no longer Ready does not pass', async () => {
+  expect(await checked({ after: { ready: 'False' } })).toBeUndefined();
 });
 
-it('the test pod requests only the resources that the change has reduced', () => {
-  expect(checked({ after: less({ cpu: '1900m', memory: '4194304Ki' }) })?.script).toContain(
-    '"requests":{"cpu":"1m"}',
-  );
+it('the test pod requests only the resources that the change has reduced', async () => {
+  const result = await checked({ after: less({ cpu: '1900m', memory: '4194304Ki' }) });
+  expect(JSON.stringify(result?.writes)).toContain('"requests":{"cpu":"1m"}');
 });
 
 it.each([

@@ -1,12 +1,14 @@
-import type { ObjectRow } from '../../../src/k3s/workloads/facts/columns.ts';
-import { objectTable } from '../../../src/k3s/workloads/facts/columns.ts';
+import { type ListedObjects, workloadCollections } from '../../../src/k3s/workloads/facts/listed-objects.ts';
+import { stateOf as joined } from '../../../src/k3s/workloads/facts/state-of.ts';
 import { workloadsFact } from '../../../src/k3s/workloads/facts/workloads.ts';
 import type { WorkloadState } from '../../../src/k3s/workloads/workload-state.ts';
-import type { Answer } from '../../../src/ssh/connection.ts';
+import type { Collection } from '../../../src/kubernetes/collection.ts';
+import { readFrom, type Served } from '../../kubernetes/api-with.ts';
+import { type Cells, pathOfKind, wholeObject } from './whole-object.ts';
 
-/** Clusters as the query of the workloads prints them. */
+/** Clusters as the API serves them. */
 
-export type Cells = Partial<Record<keyof ObjectRow, unknown>>;
+export type { Cells };
 
 const nowS = 1_800_000_000;
 export const ago = (seconds: number): string => new Date((nowS - seconds) * 1000).toISOString();
@@ -53,7 +55,11 @@ export const restarted = (on: string, restarts: number, sinceS: number, reason =
   lastReasons: reason,
 });
 
-export const crashLooping = (on: string): Cells => ({ ...restarted(on, 5, 10), ...crashing(on), starts: '' });
+export const crashLooping = (on: string): Cells => ({
+  ...restarted(on, 5, 10),
+  ...crashing(on),
+  starts: undefined,
+});
 
 export const controller = (kind: string, name: string, uid = name) => ({ kind, name, uid, controller: true });
 
@@ -116,32 +122,63 @@ export function budget(name: string, desired: number, desiredHealthy = 0): Cells
   };
 }
 
-/** The `nodes` are Ready, unless `objects` has them. */
-export function answerOf(objects: readonly Cells[], more = '', nodes = ['a', 'b', 'c']): Answer {
-  const columns = Object.keys(objectTable.row('')) as (keyof ObjectRow)[];
-  const lines = [...nodes.map((name) => node(name)), ...objects].map((object) => {
-    const cells: Cells = { namespace: 'shop', uid: object.name, createdAtS: ago(9999), ...object };
-    return columns.map((name) =>
-      typeof cells[name] === 'string' ? cells[name] : JSON.stringify(cells[name]),
+/** For `readFrom`. The `nodes` are Ready, unless `objects` has them. */
+export function servedOf(objects: readonly Cells[], nodes = ['a', 'b', 'c']): Served {
+  const served: Record<string, unknown[]> = Object.fromEntries(
+    Object.values(pathOfKind).map((path) => [path, []]),
+  );
+  const others = nodes.filter((name) => !objects.some((one) => one.kind === 'Node' && one.name === name));
+  for (const cells of [...others.map((name) => node(name)), ...objects])
+    served[pathOfKind[String(cells.kind)] ?? '']?.push(
+      wholeObject({ namespace: 'shop', uid: cells.name, createdAtS: ago(9999), ...cells }),
     );
-  });
-  const stdout = `${lines.map((cells) => `object ${cells.join('\t')}\n`).join('')}ended 0\nnow ${nowS}\n${more}`;
-  return { stdout, stderr: '', code: 0 };
+  return served;
 }
 
-export function stateOf(objects: readonly Cells[], more?: string): WorkloadState {
-  return workloadsFact(['shop/exempt-*'], true).parse(answerOf(objects, more)) as WorkloadState;
+/** Without events and Longhorn, for which `readState` is. */
+export function stateOf(objects: readonly Cells[]): WorkloadState {
+  const served = servedOf(objects);
+  const listed = Object.entries<Collection<unknown>>(workloadCollections).map(([name, { path, pick }]) => [
+    name,
+    (served[path] as never[]).map(pick).filter((item) => item !== undefined),
+  ]);
+  return joined(Object.fromEntries(listed) as ListedObjects, nowS, () => undefined);
 }
 
-/** The lines of a volume with replicas on a, b and c. @param progress of a rebuild, in percent */
-export function longhornVolume(stopped: readonly string[], progress?: number): string {
-  const rebuilds =
-    progress === undefined ? '' : JSON.stringify({ 'tcp://replica': { isRebuilding: true, progress } });
-  return [
-    `longhorn Volume\tlonghorn\tv\tuid\tattached\t${stopped.length === 0 ? 'healthy' : 'degraded'}`,
-    ...['a', 'b', 'c'].map(
-      (name) => `longhorn-part Replica\tv\t${name}\t\t${stopped.includes(name) ? 'stopped' : 'running'}`,
-    ),
-    `longhorn-part Engine\tv\tc\t\trunning\t${rebuilds}\n`,
-  ].join('\n');
+export async function readState(objects: readonly Cells[], more: Served = {}): Promise<WorkloadState> {
+  return (await readFrom(
+    { ...servedOf(objects), ...more },
+    workloadsFact(['shop/exempt-*'], true),
+  )) as WorkloadState;
+}
+
+/** A volume with replicas on a, b and c. @param progress of a rebuild, in percent */
+export function longhornVolume(stopped: readonly string[], progress?: number, status: object = {}): Served {
+  const metadata = { namespace: 'longhorn', name: 'v', uid: 'uid' };
+  const rebuildStatus = progress === undefined ? null : { 'tcp://replica': { isRebuilding: true, progress } };
+  return {
+    '/apis/longhorn.io/v1beta2/volumes': [
+      {
+        metadata,
+        status: { state: 'attached', robustness: stopped.length === 0 ? 'healthy' : 'degraded', ...status },
+      },
+    ],
+    '/apis/longhorn.io/v1beta2/replicas': ['a', 'b', 'c'].map((nodeID) => ({
+      metadata,
+      spec: { volumeName: 'v', nodeID, failedAt: '' },
+      status: { currentState: stopped.includes(nodeID) ? 'stopped' : 'running' },
+    })),
+    '/apis/longhorn.io/v1beta2/engines': [{ metadata, spec: { volumeName: 'v' }, status: { rebuildStatus } }],
+  };
+}
+
+/** The events of a pod, oldest first. @param events the reason and the message of each */
+export function eventsOf(name: string, events: readonly (readonly [string, string])[]): readonly object[] {
+  return events.map(([reason, message]) => ({
+    involvedObject: { namespace: 'shop', name, uid: name },
+    type: reason === 'Pulling' ? 'Normal' : 'Warning',
+    lastTimestamp: ago(0),
+    reason,
+    message,
+  }));
 }

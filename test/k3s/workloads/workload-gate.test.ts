@@ -14,16 +14,18 @@ import { nodeCheckFailed, workloadsUnchecked } from '../../../src/k3s/workloads/
 import { rolloutRecord } from '../../../src/k3s/workloads/facts/rollout-record.ts';
 import { changedNodes, whyNotChange } from '../../../src/k3s/workloads/gate-state.ts';
 import { type GateOptions, WorkloadGate } from '../../../src/k3s/workloads/workload-gate.ts';
+import { ApiFailure } from '../../../src/kubernetes/api-failure.ts';
 import { answering } from '../../engine/answering-host.ts';
-import { inShell } from '../../kubernetes/api-with.ts';
+import { inShell, readFrom } from '../../kubernetes/api-with.ts';
 import {
-  answerOf,
   app,
   type Cells,
   crashing,
   longhornVolume,
   node,
   pressure,
+  readState,
+  servedOf,
   starting,
   stateOf,
   unschedulable,
@@ -68,11 +70,8 @@ class Cluster {
       if (this.off.has(host)) return undefined;
       if (fact.key === rolloutRecord.key)
         return inShell(fact).parse({ stdout: this.files.get(host) ?? 'absent\n', stderr: '', code: 0 });
-      return inShell(fact).parse(
-        this.objects === undefined
-          ? { stdout: 'ended 1\n', stderr: 'refused', code: 0 }
-          : answerOf(this.objects),
-      );
+      const down = { '/api/v1/nodes': new ApiFailure('refused') };
+      return readFrom({ ...servedOf(this.objects ?? []), ...(this.objects === undefined ? down : {}) }, fact);
     };
     const run: RolloutRun = {
       isPlan: false,
@@ -563,8 +562,11 @@ it.each([
 it('a rebuild of a Longhorn volume moves the deadline, unless it only starts over', async () => {
   const cluster = new Cluster();
   await expect(cluster.wave(await cluster.gate(), [upgrade('a')], harmed)).rejects.toThrow();
-  const progress = [10, 40, 5, 40, 41].map((percent) => {
-    cluster.lastWait?.holds(stateOf([], longhornVolume(['a'], percent)));
+  const states = await Promise.all(
+    [10, 40, 5, 40, 41].map((percent) => readState([], longhornVolume(['a'], percent))),
+  );
+  const progress = states.map((state) => {
+    cluster.lastWait?.holds(state);
     return cluster.lastWait?.progress?.();
   });
   expect(progress).toEqual([10, 40, 40, 40, 41]);

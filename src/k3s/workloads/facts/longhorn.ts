@@ -1,77 +1,103 @@
-import { type ShellScript, sh } from '../../../core/shell.ts';
-import { identity, jsonAt, kubectlGet, ObjectTable, type RowOf, stringAt } from '../../facts/kubectl-get.ts';
+import { groupBy } from '../../../core/grouping.ts';
+import type { ApiObject } from '../../../kubernetes/api-object.ts';
+import type { Api } from '../../../kubernetes/api-reader.ts';
 import type { Workload } from '../workload-state.ts';
-import { nameOf } from './columns.ts';
+import { watched } from './listed-objects.ts';
 
-const volumeTable = new ObjectTable(
-  {
-    ...identity,
-    uid: stringAt('.metadata.uid'),
-    state: stringAt('.status.state'),
-    robustness: stringAt('.status.robustness'),
-  },
-  'longhorn',
-);
+/** Source: k8s/pkg/apis/longhorn/v1beta2 in longhorn-manager. */
 
-/** The Replicas and Engines of volumes. Source: k8s/pkg/apis/longhorn/v1beta2 in longhorn-manager. */
-const partTable = new ObjectTable(
-  {
-    kind: identity.kind,
-    volume: stringAt('.spec.volumeName'),
-    node: stringAt('.spec.nodeID'),
-    failedAt: stringAt('.spec.failedAt'),
-    state: stringAt('.status.currentState'),
-    rebuilds: jsonAt<
-      Readonly<Record<string, { readonly progress?: number; readonly isRebuilding?: boolean }>>
-    >('.status.rebuildStatus', {}),
-  },
-  'longhorn-part',
-);
+const apiVersion = 'longhorn.io/v1beta2';
 
-/** For an unknown resource, or one without its version, kubectl would fetch the API's discovery again. */
-export function listLonghorn(timeoutS: number): ShellScript {
-  return sh`if output=$(${kubectlGet(['--raw', '/apis/longhorn.io/v1beta2/volumes?limit=1'])} 2>&1); then
-  output=$(${kubectlGet('volumes.v1beta2.longhorn.io', timeoutS)} -A --chunk-size=0 ${volumeTable.output}) || exit 1
-  printf '%s\\n' "$output"
-  case $output in *degraded*)
-    ${kubectlGet('replicas.v1beta2.longhorn.io,engines.v1beta2.longhorn.io', timeoutS)} -A --chunk-size=0 ${partTable.output} || : ;;
-  esac
-else
-  case $output in *NotFound*) ;; *) printf '%s\\n' "$output" >&2; exit 1 ;; esac
-fi`;
+/** What a Replica or an Engine says about its degraded volume. */
+interface Part {
+  /** `namespace/name` */
+  readonly volume: string;
+  /** The node of a replica that does not run. */
+  readonly node?: string;
+  /** The percentages of an engine's rebuilds. */
+  readonly rebuilds?: readonly number[];
 }
 
-export function longhornVolumes(stdout: string): readonly Workload[] {
-  const parts = partTable.rows(stdout);
-  return volumeTable.rows(stdout).map((volume) => ({
-    uid: volume.uid,
+const volumes = watched(
+  apiVersion,
+  'volumes',
+  ({
+    metadata,
+    status: { state, robustness = '' } = {},
+  }: ApiObject<unknown, { readonly state?: string; readonly robustness?: string }>) => ({
+    uid: metadata.uid,
+    name: `${metadata.namespace}/${metadata.name}`,
+    isInUse: state === 'attached' || robustness === 'faulted',
+    robustness,
+  }),
+);
+
+const replicas = watched<Part>(
+  apiVersion,
+  'replicas',
+  ({
+    metadata,
+    spec: { volumeName, nodeID, failedAt } = {},
+    status,
+  }: ApiObject<
+    { readonly volumeName?: string; readonly nodeID?: string; readonly failedAt?: string },
+    { readonly currentState?: string }
+  >) =>
+    // A replacement for which Longhorn has found no node says nothing about the cause.
+    nodeID && (failedAt || status?.currentState !== 'running')
+      ? { volume: `${metadata.namespace}/${volumeName}`, node: nodeID }
+      : undefined,
+);
+
+const engines = watched<Part>(
+  apiVersion,
+  'engines',
+  ({
+    metadata,
+    spec,
+    status,
+  }: ApiObject<
+    { readonly volumeName?: string },
+    {
+      readonly rebuildStatus?: Readonly<
+        Record<string, { readonly progress?: number; readonly isRebuilding?: boolean }>
+      > | null;
+    }
+  >) => ({
+    volume: `${metadata.namespace}/${spec?.volumeName}`,
+    rebuilds: Object.values(status?.rebuildStatus ?? {}).flatMap(({ isRebuilding, progress = 0 }) =>
+      isRebuilding === false ? [] : progress,
+    ),
+  }),
+);
+
+/** None in a cluster without Longhorn. */
+export async function longhornVolumes(api: Api): Promise<readonly Workload[]> {
+  const all = (await api.listIfServed(volumes)) ?? [];
+  const isDegraded = all.some(({ robustness }) => robustness === 'degraded');
+  const parts = isDegraded
+    ? await Promise.all([replicas, engines].map(async (one) => (await api.listIfServed(one)) ?? []))
+    : [];
+  const byVolume = new Map(
+    groupBy(parts.flat(), ({ volume }) => volume).map((same) => [same[0].volume, same]),
+  );
+  return all.map(({ uid, name, isInUse, robustness }) => ({
+    uid,
     kind: 'Volume',
-    name: nameOf(volume),
+    name,
     revision: '',
-    desired: Number(volume.state === 'attached' || volume.robustness === 'faulted'),
-    reported: Number(volume.robustness === 'healthy'),
+    desired: Number(isInUse),
+    reported: Number(robustness === 'healthy'),
     pods: [],
-    problem: `it is ${volume.robustness}`,
-    degraded:
-      volume.robustness === 'degraded'
-        ? degradationOf(parts.filter((part) => part.volume === volume.name))
-        : undefined,
+    problem: `it is ${robustness}`,
+    degraded: robustness === 'degraded' ? degradationOf(byVolume.get(name) ?? []) : undefined,
   }));
 }
 
-function degradationOf(parts: readonly RowOf<typeof partTable>[]): Workload['degraded'] {
-  const rebuilds = parts
-    .flatMap((part) => Object.values(part.rebuilds))
-    .filter(({ isRebuilding }) => isRebuilding !== false);
+function degradationOf(parts: readonly Part[]): Workload['degraded'] {
+  const rebuilds = parts.flatMap((part) => part.rebuilds ?? []);
   return {
-    // A replacement for which Longhorn has found no node says nothing about the cause.
-    nodes: parts
-      .filter(
-        ({ kind, node, failedAt, state }) =>
-          kind === 'Replica' && node !== '' && (failedAt !== '' || state !== 'running'),
-      )
-      .map(({ node }) => node),
-    rebuilt:
-      rebuilds.length === 0 ? undefined : rebuilds.reduce((sum, { progress = 0 }) => sum + progress, 0),
+    nodes: parts.flatMap(({ node }) => node ?? []),
+    rebuilt: rebuilds.length === 0 ? undefined : rebuilds.reduce((sum, percent) => sum + percent, 0),
   };
 }

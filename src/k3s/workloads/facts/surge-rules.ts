@@ -1,33 +1,51 @@
 import { templateHashLabel } from '../../node/released-pods.ts';
+import { type LabelSelector, selects } from '../../rules/selectors.ts';
 import type { Pod } from '../workload-state.ts';
-import type { ObjectRow } from './columns.ts';
+import type { Controller, ListedBudget } from './listed-objects.ts';
+import type { ListedPod } from './listed-pod.ts';
+import { labelsInSet, type PodIndex } from './pod-index.ts';
 
 /** Whether the objects of a workload allow one more pod than it desires. */
 
-/** @param barred UIDs of the pods whose budget forbids a surge */
-export function allowsSurge(row: ObjectRow, pods: readonly Pod[], barred: ReadonlySet<string>): boolean {
-  const { kind, strategy, generation, observedGeneration, replicas, updatedReplicas } = row;
-  const isRollingOut = observedGeneration !== generation || updatedReplicas < replicas;
+/** A selector that names the label which a released pod loses. */
+export interface HashSelector {
+  /** `undefined` for all. */
+  readonly namespace: string | undefined;
+  readonly selector: LabelSelector;
+}
+
+/** @param barred UIDs of the pods that must not be released */
+export function allowsSurge(
+  { hasRoomToSurge }: Controller,
+  pods: readonly Pod[],
+  barred: ReadonlySet<string>,
+): boolean {
   return (
-    kind === 'Deployment' &&
-    strategy.type === 'RollingUpdate' &&
-    // A percentage is rounded up.
-    Number.parseInt(String(strategy.rollingUpdate?.maxSurge), 10) > 0 &&
-    !isRollingOut &&
+    hasRoomToSurge === true &&
     pods.every((pod) => !pod.hasInlineDisk && pod.singleNodeClaims.length === 0 && !barred.has(pod.uid))
   );
 }
 
 /** A released pod counts as healthy but not as expected, so it would get past a budget that allows no disruption at any scale. */
-export function forbidsSurge(budget: ObjectRow): boolean {
-  const { maxUnavailable, minAvailable, desired, desiredHealthy, selector } = budget;
-  const selectsHash =
-    selector?.matchLabels?.[templateHashLabel] !== undefined ||
-    selector?.matchExpressions?.some(({ key }) => key === templateHashLabel) === true;
-  return (
-    Number.parseInt(maxUnavailable, 10) === 0 ||
-    minAvailable === '100%' ||
-    desired < Math.max(1, desiredHealthy) ||
-    selectsHash
+export function forbidsSurge({ allowsNoDisruption, desired, desiredHealthy }: ListedBudget): boolean {
+  return allowsNoDisruption || desired < Math.max(1, desiredHealthy);
+}
+
+/** Those that name the label; `undefined` if none does. */
+export function hashSelectors(all: readonly HashSelector[]): readonly HashSelector[] | undefined {
+  const found = all.filter(
+    ({ selector: { matchLabels = {}, matchExpressions = [] } }) =>
+      templateHashLabel in matchLabels || matchExpressions.some(({ key }) => key === templateHashLabel),
+  );
+  return found.length === 0 ? undefined : found;
+}
+
+/** The pods whose release would take them out of a Service, a budget or a network policy, or bring them into one. */
+export function podsTiedToHash(selectors: readonly HashSelector[], index: PodIndex): readonly ListedPod[] {
+  return selectors.flatMap(({ namespace, selector }) =>
+    index.candidates(namespace, selector).filter((pod) => {
+      const { [templateHashLabel]: _, ...released } = pod.labels;
+      return selects(selector, labelsInSet(pod)) !== selects(selector, released);
+    }),
   );
 }

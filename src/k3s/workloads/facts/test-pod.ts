@@ -1,19 +1,20 @@
 import { sha256Of } from '../../../ansible/facts/file.ts';
-import { type ShellScript, sh } from '../../../core/shell.ts';
-import { scaled } from '../../../core/timeout-factor.ts';
+import { sh } from '../../../core/shell.ts';
 import type { Fact } from '../../../engine/fact.ts';
-import { kubectlGet, ObjectTable, stringAt } from '../../facts/kubectl-get.ts';
-import { kubectl } from '../../rules/paths.ts';
-import type { ObjectRow } from './columns.ts';
+import { apiPath, secondsOf } from '../../../kubernetes/api-object.ts';
+import { type ApiWrite, create, deletion } from '../../../kubernetes/api-write.ts';
+import type { Collection } from '../../../kubernetes/collection.ts';
 
 /** The pod with which a changed node shows that it can start one. */
 
-const testPodNamespace = 'kube-system';
-const label = 'fleet.k3s/node-check';
-const podsPath = `/api/v1/namespaces/${testPodNamespace}/pods`;
+const namespace = 'kube-system';
+const namePrefix = 'fleet-node-check-';
+export const testPodLabel = 'fleet.k3s/node-check';
+/** Admission webhooks may take 10 s each. */
+const deadlineMs = 15_000;
 
 export function testPodName(node: string): string {
-  return `fleet-node-check-${sha256Of(node).slice(0, 10)}`;
+  return `${namePrefix}${sha256Of(node).slice(0, 10)}`;
 }
 
 /** The image of every pod's sandbox, which even an airgapped node has. `undefined` with another runtime than k3s' containerd. */
@@ -34,16 +35,16 @@ done < ${path}`,
  * @param resources it requests the least amount of each, which a kubelet rejects if its other pods have taken all
  */
 export function createTestPod(
-  { name, uid }: ObjectRow,
+  { name, uid }: { readonly name: string; readonly uid: string },
   image: string,
   resources: readonly string[],
-): ShellScript {
+): ApiWrite {
   const pod = {
     apiVersion: 'v1',
     kind: 'Pod',
     metadata: {
       name: testPodName(name),
-      labels: { [label]: 'true' },
+      labels: { [testPodLabel]: 'true' },
       ownerReferences: [{ apiVersion: 'v1', kind: 'Node', name, uid, controller: true }],
     },
     spec: {
@@ -67,19 +68,44 @@ export function createTestPod(
       ],
     },
   };
-  return sh`printf %s ${JSON.stringify(pod)} | ${kubectl} create --raw ${podsPath} -f - --request-timeout=${scaled(15)}s > /dev/null`;
+  return { ...create(apiPath('v1', 'pods', { namespace }), pod), deadlineMs, tolerates: 'any' };
 }
 
-/** @param node default: all nodes */
-export function deleteTestPod(node?: string): ShellScript {
-  const target =
-    node === undefined
-      ? ['pods', '-n', testPodNamespace, '-l', label, '--wait=false']
-      : ['--raw', `${podsPath}/${testPodName(node)}`];
-  return sh`${kubectl} delete ${target} --request-timeout=${scaled(15)}s > /dev/null`;
+/** A failure is tolerated: the pod does no harm, and the next check deletes it. */
+export function deleteTestPod(node: string): ApiWrite {
+  return {
+    ...deletion(apiPath('v1', 'pods', { namespace, name: testPodName(node) })),
+    deadlineMs,
+    tolerates: 'any',
+  };
 }
 
-const eventTable = new ObjectTable({ reason: stringAt('.reason'), message: stringAt('.message') }, 'event');
+export interface TestPodEvent {
+  /** The UID of the pod. */
+  readonly pod: string;
+  readonly atS: number;
+  readonly reason: string;
+  readonly message: string;
+}
+
+interface EventObject extends Partial<Pick<TestPodEvent, 'reason' | 'message'>> {
+  readonly involvedObject: { readonly name?: string; readonly uid?: string };
+  readonly lastTimestamp?: string | null;
+}
+
+/** Those of all test pods, so that the nodes of a wave share one watch. */
+export const testPodEvents: Collection<TestPodEvent> = {
+  path: apiPath('v1', 'events', { namespace, fieldSelector: 'involvedObject.kind=Pod' }),
+  pick: ({
+    involvedObject: { name = '', uid = '' },
+    lastTimestamp,
+    reason = '',
+    message = '',
+  }: EventObject) =>
+    name.startsWith(namePrefix)
+      ? { pod: uid, atS: secondsOf(lastTimestamp) ?? 0, reason, message: message.replace(/\s+/g, ' ').trim() }
+      : undefined,
+};
 
 /** The reasons of the kubelet's events for a sandbox that it cannot make. Source: pkg/kubelet/events in Kubernetes. */
 const sandboxFailures: readonly string[] = [
@@ -88,14 +114,11 @@ const sandboxFailures: readonly string[] = [
   'NetworkNotReady',
 ];
 
-/** For a server: a kubelet may not read events. */
-export function listEvents({ uid }: ObjectRow): ShellScript {
-  return sh`${kubectlGet('events')} -n ${testPodNamespace} --field-selector ${`involvedObject.uid=${uid}`} ${eventTable.output}`;
-}
-
-/** The kubelet turns to the image only once it has made the sandbox. @param stdout of `listEvents` */
-export function sandboxErrorIn(stdout: string): string | undefined {
-  const events = eventTable.rows(stdout);
+/** The kubelet turns to the image only once it has made the sandbox. @param events of one pod */
+export function sandboxErrorIn(events: readonly TestPodEvent[]): string | undefined {
   if (events.some(({ reason }) => reason === 'Pulling' || reason === 'Pulled')) return undefined;
-  return events.findLast(({ reason }) => sandboxFailures.includes(reason))?.message;
+  return events
+    .filter(({ reason }) => sandboxFailures.includes(reason))
+    .sort((a, b) => a.atS - b.atS)
+    .at(-1)?.message;
 }

@@ -1,7 +1,6 @@
 import { vi } from 'vitest';
 import { FleetError } from '../../../../src/core/errors.ts';
 import type { Wait } from '../../../../src/engine/action.ts';
-import type { Fact } from '../../../../src/engine/fact.ts';
 import type {
   Intent,
   PreviewedHost,
@@ -21,8 +20,8 @@ import { nodeReading } from '../../../../src/k3s/workloads/facts/node-health.ts'
 import { newestRecord, rolloutRecord } from '../../../../src/k3s/workloads/facts/rollout-record.ts';
 import { type CheckState, checkNode, pressureWatchS } from '../../../../src/k3s/workloads/node-check.ts';
 import { WorkloadGate } from '../../../../src/k3s/workloads/workload-gate.ts';
-import { inShell } from '../../../kubernetes/api-with.ts';
-import { answerOf } from '../../workloads/objects.ts';
+import { readFrom } from '../../../kubernetes/api-with.ts';
+import { servedOf } from '../../workloads/objects.ts';
 import { await_, work } from './engine.ts';
 import type { Kubelets } from './kubelets.ts';
 import { desiredOf, hostsOf, observe, pendingOf, type Request } from './wish.ts';
@@ -154,7 +153,7 @@ export class GatedRun implements RolloutRun {
   }
 
   #dueCheck({ name, binary, config }: Machine) {
-    const record = newestRecord(this.request.servers.map((server) => this.#query(server, rolloutRecord)));
+    const record = newestRecord(this.request.servers.map((server) => this.#record(server)));
     const { before, check } = record?.rollout?.nodes.find(({ host }) => host === name) ?? {};
     const kept = this.cluster.kept.get(name);
     if (before === undefined || check === undefined || (kept?.binary === binary && kept?.config === config))
@@ -174,7 +173,7 @@ export class GatedRun implements RolloutRun {
     for (const name of wave.hosts) {
       const machine = world.machine(name);
       this.#done.add(name);
-      const failure = this.#check(machine);
+      const failure = await this.#check(machine);
       if (failure === undefined) kept.set(name, { binary: machine.binary, config: machine.config });
       else {
         this.#failures.set(name, new FleetError(failure));
@@ -185,7 +184,7 @@ export class GatedRun implements RolloutRun {
     await_(world, this.request, wave.gates);
   }
 
-  #check(machine: Machine) {
+  async #check(machine: Machine) {
     const { kubelets } = this.cluster;
     const { name } = machine;
     const check = this.#dueCheck(machine);
@@ -193,23 +192,18 @@ export class GatedRun implements RolloutRun {
     let state: CheckState = {};
     for (const startedAt = performance.now(); ; vi.advanceTimersByTime(pollMs)) {
       this.#live();
-      const reading = nodeReading(name).parse(
-        answerOf(
-          kubelets.objects([name]).filter(({ kind }) => kind === 'Node' || kind === 'Pod'),
-          '',
-          [],
-        ),
+      const reading = await readFrom(
+        {
+          ...servedOf(kubelets.objects([name]), []),
+          '/api/v1/namespaces/kube-system/events': kubelets.eventsOf(name),
+        },
+        nodeReading(name),
       );
-      const answer = { stdout: kubelets.eventsOf(name), stderr: '', code: 0 };
-      const decision = checkNode(check, state, {
-        reading,
-        answer,
-        elapsedS: (performance.now() - startedAt) / 1000,
-      });
+      const decision = checkNode(check, state, { reading, elapsedS: (performance.now() - startedAt) / 1000 });
       state = decision.state;
-      if (decision.script?.text.includes(' create ')) kubelets.testPods.add(name);
-      else if (decision.script?.text.includes(' delete ') || decision.waitsFor === undefined)
-        kubelets.testPods.delete(name);
+      const method = decision.writes?.flat()[0]?.method;
+      if (method === 'POST') kubelets.testPods.add(name);
+      else if (method === 'DELETE' || decision.waitsFor === undefined) kubelets.testPods.delete(name);
       if (decision.waitsFor === undefined) return decision.failure;
     }
   }
@@ -219,16 +213,14 @@ export class GatedRun implements RolloutRun {
     if (this.lifetime < 0) throw new Killed();
   }
 
-  #query<Value>(host: string, fact: Fact<Value>): Value {
-    const { records, kubelets } = this.cluster;
-    return fact.parse(
-      fact.key === rolloutRecord.key
-        ? { stdout: records.get(host) ?? 'absent', stderr: '', code: 0 }
-        : answerOf(kubelets.objects(), '', []),
-    );
+  #record(host: string) {
+    return rolloutRecord.parse({ stdout: this.cluster.records.get(host) ?? 'absent', stderr: '', code: 0 });
   }
 
-  readonly ask: RolloutRun['ask'] = async (host, fact) => this.#query(host, inShell(fact));
+  readonly ask: RolloutRun['ask'] = async (host, fact) =>
+    fact.key === rolloutRecord.key
+      ? (this.#record(host) as never)
+      : readFrom(servedOf(this.cluster.kubelets.objects(), []), fact);
   readonly askAgain = this.ask;
   readonly failureOf = (host: string) => this.#failures.get(host);
   readonly warn = () => {};
@@ -239,7 +231,7 @@ export class GatedRun implements RolloutRun {
     for (const action of actions) {
       if (action.kind === 'write') this.cluster.records.set(host, String(action.content));
       else if (action.kind === 'remove') this.cluster.records.delete(host);
-      else if (action.kind === 'run' && action.script.text.includes('delete pods'))
+      else if (action.kind === 'request' && action.what === 'delete the test pods')
         this.cluster.kubelets.testPods.clear();
     }
     return undefined;
@@ -247,7 +239,7 @@ export class GatedRun implements RolloutRun {
 
   async wait({ wait, askedOn }: WaveGate): Promise<void> {
     const deadline = performance.now() + wait.deadlineMs;
-    while (wait.holds(this.#query(askedOn, inShell(wait.fact))) !== true) {
+    while (wait.holds(await this.ask(askedOn, wait.fact)) !== true) {
       this.#live();
       if (performance.now() >= deadline) return timedOut(wait);
       vi.advanceTimersByTime(pollMs);

@@ -1,5 +1,5 @@
 import { testPodName } from '../../../../src/k3s/workloads/facts/test-pod.ts';
-import { app, type Cells, crashing, node, pressure, starting } from '../../workloads/objects.ts';
+import { app, type Cells, crashing, eventsOf, node, pressure, starting } from '../../workloads/objects.ts';
 import type { Machine, Role, World } from './world.ts';
 
 /** What a change does to the nodes that run with it. */
@@ -54,8 +54,11 @@ export class Kubelets {
     return [...names.map((name) => this.#node(name)), ...app(web), ...app(db, { name: 'db' }), ...tests];
   }
 
-  eventsOf(name: string): string {
-    return this.shownOn(name) === 'sandbox' ? 'event FailedCreatePodSandBox\tno network\n' : '';
+  eventsOf(name: string): readonly object[] {
+    return eventsOf(
+      testPodName(name),
+      this.shownOn(name) === 'sandbox' ? [['FailedCreatePodSandBox', 'no network']] : [],
+    );
   }
 
   #node(name: string): Cells {
