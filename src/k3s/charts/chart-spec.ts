@@ -105,7 +105,7 @@ export function specDiff(
   const values = readGoYaml(String(there.spec.valuesContent ?? '')).value;
   const open = isDict(values) ? values : {};
   const hadSecret = valuesSecretOf(there) !== undefined;
-  // Secrets are never read from the cluster: both sides show placeholders for the desired secrets.
+  // Only the digests of the cluster's Secrets are known: both sides show placeholders for the desired secrets.
   const before = specText(there.spec, hadSecret ? mergedValues(onlyMasked(hidden), open) : open);
   const note = hadSecret && newSecret !== undefined ? '# secret values differ\n' : '';
   return { subject, before, after: `${after}${note}` };

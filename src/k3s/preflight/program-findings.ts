@@ -1,5 +1,4 @@
 import { listed } from '../../core/words.ts';
-import { clusterCharts } from '../node/cluster-charts.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
 import type { CheckedHost } from './checked-host.ts';
 import { defineCheck } from './define-check.ts';
@@ -54,9 +53,8 @@ function downloadsBinary({ node: { settings }, release, installed }: CheckedHost
   return settings.binarySource === 'node' && settings.airgapDir === undefined && !isInstalled;
 }
 
-function gzipUse({ role, node, setup }: CheckedHost): string | undefined {
+function gzipUse({ role, setup }: CheckedHost): string | undefined {
   if (role !== 'server') return undefined;
-  if (clusterCharts(node).length > 0) return 'to read the releases of charts';
   const compresses = !setup.hasEtcd && effectiveSetting('etcd-snapshot-compress', setup.desired) === 'true';
   return compresses ? 'to compress snapshots of SQLite (etcd-snapshot-compress)' : undefined;
 }

@@ -153,7 +153,9 @@ describe('charts of the inventory', () => {
     const encoded = Buffer.from(JSON.stringify({ password })).toString('base64');
     expect(writesIn(first)).toContain(encoded);
     expect(writesIn(first)).not.toContain(password);
-    expect(JSON.stringify(first)).not.toContain(encoded);
+    const requests = first.verdict === 'change' ? first.actions.filter(({ kind }) => kind === 'request') : [];
+    expect(JSON.stringify(requests)).toContain('"values.yaml":"[secret]"');
+    expect(JSON.stringify(requests)).not.toContain(encoded);
     expect(writesIn(first)).toContain('fleet-chart-web-1');
     const there = outcome(first);
     expect(planOf(host, there).verdict).toBe('unchanged');
