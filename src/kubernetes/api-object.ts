@@ -10,6 +10,14 @@ export interface OwnerReference {
   readonly controller?: boolean;
 }
 
+/** @see https://kubernetes.io/docs/reference/using-api/server-side-apply/#field-management */
+export interface ManagedFields {
+  readonly manager?: string;
+  readonly operation?: string;
+  readonly subresource?: string;
+  readonly fieldsV1?: Readonly<Record<string, object>>;
+}
+
 export interface Metadata {
   readonly name: string;
   readonly namespace?: string;
@@ -22,6 +30,7 @@ export interface Metadata {
   readonly annotations?: StringMap;
   readonly ownerReferences?: readonly OwnerReference[];
   readonly finalizers?: readonly string[];
+  readonly managedFields?: readonly ManagedFields[];
 }
 
 /** The items of a list have no `kind`. Each reader declares the fields of `spec` and `status` that it uses. */

@@ -1,21 +1,19 @@
 import { linesOf } from '../../ansible/facts/answer-lines.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
-import type { Fact } from '../../engine/fact.ts';
-import type { HelmAttempts } from '../charts/chart-errors.ts';
+import type { ApiFact, Fact } from '../../engine/fact.ts';
 import {
-  condition,
-  identity,
-  jsonAt,
-  kubectlGet,
-  ObjectTable,
-  type RowOf,
-  stringAt,
-  timeAt,
-} from '../facts/kubectl-get.ts';
-import { lastError } from '../facts/last-error.ts';
-import { isLate, lastEventsIn, withPodEvents } from '../facts/pod-events.ts';
+  type ApiObject,
+  apiPath,
+  type Condition,
+  conditionOf,
+  secondsOf,
+} from '../../kubernetes/api-object.ts';
+import type { Api } from '../../kubernetes/api-reader.ts';
+import type { HelmAttempts } from '../charts/chart-errors.ts';
+import { attemptsOf, type HelmPod, helmPodOf } from '../charts/facts/helm-job-log.ts';
+import { isSlowToStart, lastEvents } from '../facts/pod-events.ts';
+import type { PodObject } from '../facts/pod-trouble.ts';
 import { binaryPath } from '../rules/paths.ts';
-import { attemptFields, attemptsOf } from './helm-attempts.ts';
 
 /** k3s add-ons that have pods, by their file or directory in `server/manifests`. */
 const addonsWithPods: Readonly<Record<string, string>> = {
@@ -68,55 +66,33 @@ export function recordAddonsRan(setup: string): ShellScript {
   return sh`mkdir -p /run/k3s && echo ${setup} > ${ranMarker}`;
 }
 
-const waiting = (part: string) =>
-  stringAt(
-    `.status.initContainerStatuses[*].state.waiting.${part}`,
-    `.status.containerStatuses[*].state.waiting.${part}`,
-  );
-
-const items = new ObjectTable(
-  {
-    kind: identity.kind,
-    name: identity.name,
-    createdAtS: timeAt('.metadata.creationTimestamp'),
-    desired: jsonAt('.spec.replicas', 1),
-    available: jsonAt('.status.availableReplicas', 0),
-    job: stringAt('.status.jobName'),
-    succeeded: jsonAt('.status.succeeded', 0),
-    ...attemptFields,
-    ready: condition('Ready', 'status'),
-    waitingReasons: waiting('reason'),
-    schedulingReason: condition('PodScheduled', 'reason'),
-    schedulingMessage: condition('PodScheduled', 'message'),
-    message: stringAt(...waiting('message').paths, ...condition('ReplicaFailure', 'message').paths),
-  },
-  'item',
-);
-
-const isStuck = `${items.awk('ready').text} == "False" && ${items.awk('phase').text} ~ /Pending|Running/ && ${isLate(items.awk('createdAtS'))}`;
-
-/** Lists the workloads of kube-system, for `parseWorkloads`. */
-export const listWorkloads: ShellScript = sh`echo "now $(date +%s)"
-items=$(${kubectlGet('deployments.apps,jobs.batch,pods,helmcharts.helm.cattle.io')} -n kube-system ${items.output}) || exit
-printf '%s\\n' "$items" | ${withPodEvents(isStuck, 'kube-system')}`;
-
 /**
  * @param folder `server/manifests`
  * @param setup names the settings that start further pods when they change. The API is not queried once the add-ons have run with them
  */
-export function addonPods(folder: string, setup: string): Fact<AddonPods> {
+export function addonPods(folder: string, setup: string): ApiFact<AddonPods> {
   return {
     key: `k3s:addon-pods:${folder}:${setup}`,
-    sh: sh`if [ ${ranMarker} -nt ${binaryPath} ] && read -r ran < ${ranMarker} && [ "$ran" = ${setup} ]; then echo ran; exit 0; fi
-enabled=
-for one in ${Object.keys(addonsWithPods)}; do [ ! -e ${folder}/"$one" ] || { echo "enabled $one"; enabled=yes; }; done
-[ -n "$enabled" ] || exit 0
-${listWorkloads}`,
-    parse: (answer) => {
-      const { stdout, code } = answer;
-      if (stdout.startsWith('ran')) return { kind: 'ran' };
-      return code === 0 ? parseWorkloads(stdout) : { kind: 'unavailable', because: lastError(answer) };
+    read: async (api, onHost) => {
+      const enabled = await onHost(uncheckedAddons(folder, setup));
+      if (enabled === 'ran') return { kind: 'ran' };
+      const none = { deployments: new Map(), charts: new Map(), pods: [] };
+      return { kind: 'seen', enabled, ...(enabled.length === 0 ? none : await readWorkloads(api)) };
     },
+    unavailable: ({ message }) => ({ kind: 'unavailable', because: message }),
+    volatile: true,
+  };
+}
+
+function uncheckedAddons(folder: string, setup: string): Fact<readonly string[] | 'ran'> {
+  return {
+    key: `k3s:unchecked-addons:${folder}:${setup}`,
+    sh: sh`if [ ${ranMarker} -nt ${binaryPath} ] && read -r ran < ${ranMarker} && [ "$ran" = ${setup} ]; then echo ran; exit 0; fi
+for one in ${Object.keys(addonsWithPods)}; do [ ! -e ${folder}/"$one" ] || echo "enabled $one"; done`,
+    parse: ({ stdout }) =>
+      stdout.startsWith('ran')
+        ? 'ran'
+        : linesOf(stdout, 'enabled').flatMap((file) => addonsWithPods[file] ?? []),
     volatile: true,
   };
 }
@@ -131,45 +107,105 @@ export function withoutDisabled(addons: AddonPods, disabled: readonly string[]):
   return { ...addons, enabled: addons.enabled.filter((addon) => !names.includes(addon)) };
 }
 
-export function parseWorkloads(stdout: string): Extract<AddonPods, { kind: 'seen' }> {
-  const nowS = Number(linesOf(stdout, 'now')[0] ?? 0);
-  const rows = items.rows(stdout);
-  const ofKind = (kind: string) => rows.filter((row) => row.kind === kind);
-  const deployments = new Map(
-    ofKind('Deployment').map(({ name, desired, available, message }) => [
-      name,
-      { desired, available, failure: message || undefined },
-    ]),
-  );
-  const unfinished = ofKind('Job').flatMap(({ name, succeeded }) => (succeeded === 0 ? name : []));
-  const charts = new Map(
-    ofKind('HelmChart').map(({ name, job }) => [name, job !== '' && !unfinished.includes(job)]),
-  );
-  const helmPods = ofKind('Pod').filter(({ name }) => name.startsWith('helm-install-'));
-  const lastEvent = lastEventsIn(stdout);
-  const pods = ofKind('Pod').map(
-    (pod): AddonPod => ({
-      name: pod.name,
-      phase: pod.phase,
-      isReady: pod.ready === 'True',
-      ageS: Math.round(nowS - (pod.createdAtS ?? nowS)),
-      reason: pod.waitingReasons.split(' ')[0] || pod.schedulingReason,
-      message: causeOf(pod, lastEvent({ ...pod, namespace: 'kube-system' })),
-      attempts: helmPods.includes(pod)
-        ? attemptsOf(
-            pod,
-            helmPods.filter((other) => other !== pod),
-          )
-        : undefined,
-    }),
-  );
-  const enabled = linesOf(stdout, 'enabled').flatMap((file) => addonsWithPods[file] ?? []);
-  return { kind: 'seen', enabled, deployments, charts, pods };
+type Workloads = Omit<Extract<AddonPods, { kind: 'seen' }>, 'kind' | 'enabled'>;
+
+const namespace = 'kube-system';
+
+export function listDeployments(
+  api: Api,
+  fieldSelector?: string,
+): Promise<readonly (readonly [name: string, deployment: AddonDeployment])[]> {
+  return api.list({
+    path: apiPath('apps/v1', 'deployments', { namespace, fieldSelector }),
+    pick: deploymentOf,
+  });
 }
 
-/** The status of a crash loop has only the length of the back-off. */
-function causeOf({ waitingReasons, message, schedulingMessage }: RowOf<typeof items>, event = ''): string {
-  return waitingReasons.startsWith('CrashLoopBackOff')
-    ? event || message
-    : message || schedulingMessage || event;
+/** The workloads of kube-system. */
+export async function readWorkloads(api: Api): Promise<Workloads> {
+  const [deployments, unfinished, charts = [], pods] = await Promise.all([
+    listDeployments(api),
+    api.list({ path: apiPath('batch/v1', 'jobs', { namespace }), pick: unfinishedJobOf }),
+    api.listIfServed({ path: apiPath('helm.cattle.io/v1', 'helmcharts', { namespace }), pick: chartOf }),
+    api.list({ path: apiPath('v1', 'pods', { namespace }), pick: podOf }),
+  ]);
+  const nowS = api.nowS();
+  const isStuck = pods.some(({ isUnready, createdAtS }) => isUnready && isSlowToStart(createdAtS, nowS));
+  const lastEvent = await lastEvents(api, isStuck, namespace);
+  const otherHelmPods = (own: HelmPod): HelmPod[] => pods.flatMap(({ helm }) => (helm !== own && helm) || []);
+  return {
+    deployments: new Map(deployments),
+    charts: new Map(charts.map(({ name, job }) => [name, job !== '' && !unfinished.includes(job)])),
+    pods: pods.map(({ name, phase, isReady, reason, message, createdAtS, helm }) => {
+      const event = lastEvent({ namespace, name, createdAtS }) ?? '';
+      return {
+        name,
+        phase,
+        isReady,
+        ageS: Math.round(nowS - (createdAtS ?? nowS)),
+        reason,
+        // The status of a crash loop has only the length of the back-off.
+        message: reason === 'CrashLoopBackOff' ? event || message : message || event,
+        attempts: helm && attemptsOf(helm, otherHelmPods(helm)),
+      };
+    }),
+  };
+}
+
+type DeploymentObject = ApiObject<
+  { readonly replicas?: number },
+  { readonly availableReplicas?: number; readonly conditions?: readonly Condition[] }
+>;
+
+function deploymentOf({ metadata, spec, status }: DeploymentObject): readonly [string, AddonDeployment] {
+  const failure = firstLine(conditionOf(status?.conditions, 'ReplicaFailure')?.message) || undefined;
+  return [
+    metadata.name,
+    { desired: spec?.replicas ?? 1, available: status?.availableReplicas ?? 0, failure },
+  ];
+}
+
+function unfinishedJobOf({
+  metadata,
+  status,
+}: ApiObject<unknown, { succeeded?: number }>): string | undefined {
+  return status?.succeeded ? undefined : metadata.name;
+}
+
+function chartOf({ metadata, status }: ApiObject<unknown, { jobName?: string }>): {
+  name: string;
+  job: string;
+} {
+  return { name: metadata.name, job: status?.jobName ?? '' };
+}
+
+interface ListedPod extends Omit<AddonPod, 'ageS' | 'attempts'> {
+  readonly createdAtS: number | undefined;
+  /** It is on a node, and has not ended. */
+  readonly isUnready: boolean;
+  readonly helm: HelmPod | undefined;
+}
+
+function podOf(pod: PodObject): ListedPod {
+  const { name, creationTimestamp } = pod.metadata;
+  const { phase = '', conditions, initContainerStatuses = [], containerStatuses = [] } = pod.status ?? {};
+  const waiting = [...initContainerStatuses, ...containerStatuses].flatMap(
+    ({ state }) => state?.waiting ?? [],
+  );
+  const scheduled = conditionOf(conditions, 'PodScheduled');
+  const ready = conditionOf(conditions, 'Ready')?.status;
+  return {
+    name,
+    phase,
+    isReady: ready === 'True',
+    isUnready: ready === 'False' && (phase === 'Pending' || phase === 'Running'),
+    createdAtS: secondsOf(creationTimestamp),
+    reason: waiting[0]?.reason || scheduled?.reason || '',
+    message: firstLine(waiting.flatMap(({ message }) => message ?? []).join(' ') || scheduled?.message),
+    helm: name.startsWith('helm-install-') ? helmPodOf(pod) : undefined,
+  };
+}
+
+function firstLine(text = ''): string {
+  return text.replace(/\n.*/s, '').trim();
 }

@@ -3,7 +3,7 @@ import { run } from '../../ansible/steps/run-action.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import { commaParts } from '../../core/words.ts';
 import { type Wait, waitUntil } from '../../engine/action.ts';
-import { ask, askEach, type Fact, type Queries } from '../../engine/fact.ts';
+import { type ApiFact, ask, askEach, type Fact, type Queries } from '../../engine/fact.ts';
 import { hostless } from '../../engine/phrase.ts';
 import { change, type HostView, type Plan, unchanged, unchangedBut } from '../../engine/step.ts';
 import { delaysPods, type ImageImport } from '../facts/image-import.ts';
@@ -97,7 +97,7 @@ function setupOf(host: HostView): string {
   return `hosts=${host.fleet.hosts.size},disable=${disabledOn(host).join()}`;
 }
 
-function addonPodsOn(host: HostView): Fact<AddonPods> {
+function addonPodsOn(host: HostView): ApiFact<AddonPods> {
   return addonPods(manifestsFolder(host), setupOf(host));
 }
 

@@ -1,5 +1,10 @@
 import { asDict } from '../../core/dict.ts';
-import { type ApiObject, apiPath, type Metadata, type OwnerReference } from '../../kubernetes/api-object.ts';
+import {
+  type ApiObject,
+  apiPath,
+  type ManagedFields,
+  type OwnerReference,
+} from '../../kubernetes/api-object.ts';
 import type { Api } from '../../kubernetes/api-reader.ts';
 import { groupOf, type Resource } from '../../kubernetes/discovery.ts';
 
@@ -49,18 +54,6 @@ export interface Evidence {
   readonly manager: string;
 }
 
-interface ManagedFields {
-  readonly manager?: string;
-  readonly operation?: string;
-  readonly subresource?: string;
-  readonly fieldsV1?: object;
-}
-
-/** A custom resource may have anything in `spec` and `status`. */
-interface AnyObject extends ApiObject {
-  readonly metadata: Metadata & { readonly managedFields?: readonly ManagedFields[] };
-}
-
 /** The rules read no more than the metadata in these groups, except of StatefulSets. */
 const plainGroups = ['', 'apps', 'batch', 'apiextensions.k8s.io', 'rbac.authorization.k8s.io'];
 
@@ -73,14 +66,14 @@ export function listEvidence(
   const { apiVersion, plural, kind } = resource;
   return api.list({
     path: apiPath(apiVersion, plural, selection),
-    pick: (object: AnyObject) =>
+    pick: (object: ApiObject) =>
       object.metadata.deletionTimestamp ? undefined : evidenceOf(resource, object),
     isNeverWatched: true,
     ...(plainGroups.includes(groupOf(apiVersion)) && kind !== 'StatefulSet' ? { onlyMetadata: true } : {}),
   });
 }
 
-function evidenceOf({ apiVersion, kind, plural }: Resource, object: AnyObject): Evidence {
+function evidenceOf({ apiVersion, kind, plural }: Resource, object: ApiObject): Evidence {
   const { name, namespace = '', uid, ownerReferences = [], labels = {}, annotations = {} } = object.metadata;
   const isOfAddon = annotations['objectset.rio.cattle.io/owner-gvk']?.endsWith('Kind=Addon') === true;
   const { targetNamespace } = asDict(object.spec);
@@ -104,7 +97,7 @@ function evidenceOf({ apiVersion, kind, plural }: Resource, object: AnyObject): 
   };
 }
 
-function ownReason(group: string, kind: string, object: AnyObject): DataReason {
+function ownReason(group: string, kind: string, object: ApiObject): DataReason {
   if (kind === 'PersistentVolumeClaim' || kind === 'PersistentVolume') return 'volume';
   if (kind === 'CustomResourceDefinition') return 'definition';
   const { persistentVolumeClaimRetentionPolicy: retention, volumeClaimTemplates = [] } = asDict(object.spec);
@@ -126,7 +119,7 @@ const gitOpsGroups = /toolkit\.fluxcd\.io$|^argoproj\.io$/;
  * @see https://fluxcd.io/flux/components/kustomize/kustomizations/#deletion-policy
  * @see https://argo-cd.readthedocs.io/en/stable/user-guide/app_deletion/
  */
-function controllerMayDelete(group: string, kind: string, { metadata, spec, status }: AnyObject): boolean {
+function controllerMayDelete(group: string, kind: string, { metadata, spec, status }: ApiObject): boolean {
   if (kind === 'postgresql' && group === 'acid.zalan.do') return true;
   if ((metadata.finalizers ?? []).every((finalizer) => finalizersOfKubernetes.includes(finalizer)))
     return false;
@@ -160,7 +153,7 @@ function hasOnlyStateless(status: unknown): boolean {
  * The label `app.kubernetes.io/managed-by` proves nothing, because the output of `helm template` has it too. The controllers of Flux,
  * Argo CD and k3s are field managers of their own custom resources, whoever applies those.
  */
-function managerOf(group: string, { metadata }: AnyObject): string {
+function managerOf(group: string, { metadata }: ApiObject): string {
   const { labels = {}, annotations = {}, managedFields = [] } = metadata;
   const writers = gitOpsGroups.test(group) || group === 'helm.cattle.io' ? [] : managedFields;
   const isWrittenBy = (name: RegExp): boolean => writers.some(({ manager = '' }) => name.test(manager));

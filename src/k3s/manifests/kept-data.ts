@@ -1,6 +1,6 @@
 import { type DangerSubject, dangerSubject } from '../../engine/danger.ts';
-import type { DataReason } from '../facts/deletion-rules.ts';
-import type { OwnedObject, RemovedAddons } from './facts/removed-addons.ts';
+import type { DataReason } from '../facts/deletion-evidence.ts';
+import type { ContainedObject, OwnedObject, RemovedAddons } from './facts/removed-addons.ts';
 
 /** An object that is not deleted, because a user's data would go with it. */
 export interface KeptObject {
@@ -40,7 +40,7 @@ export function objectsWithData(
     if (dataReason !== '' && dataReason !== 'definition') keep(object, reasonTexts[dataReason](dataObject));
   }
   const goes = new Set(objects.map(({ uid }) => uid));
-  const stays = (object: OwnedObject): boolean => !goes.has(object.uid) || kept.has(object.uid);
+  const stays = (object: ContainedObject): boolean => !goes.has(object.uid) || kept.has(object.uid);
   for (const object of objects.filter(({ kind }) => kind === 'CustomResourceDefinition')) {
     const others = (instances.get(object.name) ?? []).filter(stays);
     if (others.length > 0) keep(object, `defines other custom resources (${objectNames(others)})`);

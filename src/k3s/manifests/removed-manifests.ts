@@ -1,28 +1,28 @@
 import { basename } from 'node:path';
-import { type ShellScript, sh } from '../../core/shell.ts';
-import { type Action, changedMeanwhile } from '../../engine/action.ts';
+import { sh } from '../../core/shell.ts';
+import type { Action, Request } from '../../engine/action.ts';
 import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import { askControl, askEach } from '../../engine/fact.ts';
 import { impactCheck } from '../../engine/impact.ts';
 import { hostless } from '../../engine/phrase.ts';
 import { change, type HostView, unchanged, unchangedBut } from '../../engine/step.ts';
-import { dataKinds, ownerLabel } from '../addons/facts/owned-objects.ts';
-import { protectedLabel, pruneLabel } from '../facts/deletion-rules.ts';
+import { deletion, mergePatch } from '../../kubernetes/api-write.ts';
+import { addonPath, dataKinds, ownerLabel } from '../addons/facts/owned-objects.ts';
+import { protectedLabel, pruneLabel } from '../facts/deletion-evidence.ts';
 import { forgetWritten } from '../facts/written-files.ts';
 import { manifestsFolder } from '../node/manifests-folder.ts';
 import type { K3sNodeView } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { addonOf, changedAddon, disabledComponents, isAddonOfK3s, isChangedAddon } from '../rules/addons.ts';
-import { kubectl } from '../rules/paths.ts';
 import {
   manifestDataKept,
   manifestObjectsReleased,
   removedManifestOnOtherServers,
   removedObjectsUnknown,
 } from './error-codes.ts';
-import { kubectlOnObjects, type ObjectsQuery } from './facts/kubernetes.ts';
 import { airgapManifests, type LocalManifests, localManifests } from './facts/local-manifests.ts';
 import {
+  nothingRemoved,
   type OwnedObject,
   type PackagedObject,
   type RemovedAddons,
@@ -37,14 +37,6 @@ interface Observed {
   /** By server; `undefined` for one that does not answer. */
   readonly removed: ReadonlyMap<string, RemovedAddons | undefined>;
 }
-
-const nothing: RemovedAddons = {
-  files: [],
-  objects: [],
-  contents: new Map(),
-  instances: new Map(),
-  packaged: [],
-};
 
 /** Runs on one server of the cluster, after `k3s_manifests` has removed the files from all: `run_once`. */
 export const k3sRemovedManifestsStep = nodeStep<Observed>({
@@ -115,8 +107,8 @@ export const k3sRemovedManifestsStep = nodeStep<Observed>({
     const [first, ...more] = [
       ...release(released),
       ...restorePackaged(returned, host),
-      ...deletion(deleted, finished),
-      ...markChanged(reset),
+      ...deleteObjects(deleted, finished),
+      ...reset.map(markChanged),
       ...forgetFiles(observed, forgotten, host),
     ];
     if (first === undefined) {
@@ -124,7 +116,7 @@ export const k3sRemovedManifestsStep = nodeStep<Observed>({
       return warning === undefined ? unchanged(because) : unchangedBut(because, warning);
     }
     const after = new Map(
-      [...observed.removed].map(([server, remains]) => [server, remains && nothing] as const),
+      [...observed.removed].map(([server, remains]) => [server, remains && nothingRemoved] as const),
     );
     return change(
       deleted.length === 0
@@ -167,14 +159,17 @@ function isPackagedAs(own: PackagedObject, { kind, namespace, name }: OwnedObjec
 
 /** Makes k3s reapply its packaged manifests, which restores objects that a user's manifest had taken over. */
 function restorePackaged(objects: readonly PackagedObject[], host: HostView): readonly Action[] {
-  return [...new Set(objects.map(({ file }) => file))].map((file) => {
+  return [...new Set(objects.map(({ file }) => file))].flatMap((file): readonly Action[] => {
     const addon = addonOf(basename(file));
-    return {
-      kind: 'run',
-      what: `have k3s restore its own ${addon}`,
-      subject: dangerSubject('packaged-addon', addon),
-      script: sh`${withoutChecksum(addon)} && touch ${`${manifestsFolder(host)}/${file}`}`,
-    };
+    return [
+      { ...markChanged(addon), isPreparation: true },
+      {
+        kind: 'run',
+        what: `have k3s restore its own ${addon}`,
+        subject: dangerSubject('packaged-addon', addon),
+        script: sh`touch ${`${manifestsFolder(host)}/${file}`}`,
+      },
+    ];
   });
 }
 
@@ -230,83 +225,43 @@ function merged(answers: readonly RemovedAddons[]): RemovedAddons {
   };
 }
 
-function referenceTo({ apiVersion, kind, namespace, name }: OwnedObject): object {
-  return { apiVersion, kind, metadata: namespace === '' ? { name } : { namespace, name } };
-}
-
-function listOf(items: readonly object[]): ObjectsQuery {
-  return { objects: { text: JSON.stringify({ apiVersion: 'v1', kind: 'List', items }) } };
-}
-
 /** Without its label an object belongs to no add-on, so neither k3s nor fleet will delete it. */
 function release(objects: readonly OwnedObject[]): readonly Action[] {
   if (objects.length === 0) return [];
-  const labels = [ownerLabel, pruneLabel, protectedLabel].map((key) => `${key}-`);
-  return [
-    {
-      kind: 'run',
-      what: `stop managing ${objectNames(objects)}`,
-      danger: 'none',
-      script: kubectlOnObjects(['label', ...labels], listOf(objects.map(referenceTo))),
-      deadlineMs: 120_000,
-    },
-  ];
+  const labels = { [ownerLabel]: null, [pruneLabel]: null, [protectedLabel]: null };
+  const writes = [objects.map(({ path }) => mergePatch(path, { metadata: { labels } }))];
+  return [{ kind: 'request', what: `stop managing ${objectNames(objects)}`, writes }];
 }
 
 /** CRDs and namespaces are deleted last, because their deletion cascades. */
 const lastKinds = ['CustomResourceDefinition', 'Namespace'];
 
-function deletion(objects: readonly OwnedObject[], addons: readonly string[]): readonly Action[] {
-  const owned = objects
-    .toSorted((a, b) => lastKinds.indexOf(a.kind) - lastKinds.indexOf(b.kind))
-    .map(referenceTo);
-  const items = [
-    ...owned,
-    ...addons.map((name) => ({
-      apiVersion: 'k3s.cattle.io/v1',
-      kind: 'Addon',
-      metadata: { namespace: 'kube-system', name },
-    })),
-  ];
-  if (items.length === 0) return [];
+function deleteObjects(objects: readonly OwnedObject[], addons: readonly string[]): readonly Action[] {
+  if (objects.length + addons.length === 0) return [];
   const { what, subject } =
     objects.length === 0
       ? { what: `delete the add-on ${addons.join(', ')}`, subject: undefined }
       : objectsDeleted(objects);
-  const uids = objects.map(({ uid }) => uid);
-  const present = kubectlOnObjects(
-    ['get', '--ignore-not-found', '--no-headers', '-o', 'custom-columns=uid:.metadata.uid'],
-    listOf(owned),
-  );
-  return [
-    {
-      kind: 'run',
-      what,
-      subject,
-      danger: 'none',
-      checksFirst: true,
-      // Compare uids: an object that was recreated under the same name does not belong to the manifest.
-      script: sh`${objects.length === 0 ? sh`present=` : sh`present=$(${present}) || exit 1`}
-for uid in $present; do case ${` ${uids.join(' ')} `} in *" $uid "*) ;; *) exit ${changedMeanwhile} ;; esac; done
-${kubectlOnObjects(['delete', '--ignore-not-found', '--wait=false'], listOf(items))}`,
-      deadlineMs: 120_000,
-    },
+  const stages = [
+    objects.filter(({ kind }) => !lastKinds.includes(kind)),
+    ...lastKinds.map((last) => objects.filter(({ kind }) => kind === last)),
   ];
-}
-
-function markChanged(addons: readonly string[]): readonly Action[] {
-  return addons.map((addon) => ({
-    kind: 'run',
-    what: `mark the add-on ${addon} as changed`,
-    subject: dangerSubject('addon-checksum', addon),
-    script: withoutChecksum(addon),
-  }));
+  const writes = [
+    // An object that was recreated under the same name does not belong to the manifest.
+    ...stages.map((stage) => stage.map(({ path, uid }) => deletion(path, { uid }))),
+    addons.map((name) => deletion(addonPath(name))),
+  ];
+  return [{ kind: 'request', what, subject, danger: 'none', writes }];
 }
 
 /** k3s skips a file whose checksum matches its Addon. Clearing the checksum makes k3s apply the file again. */
-function withoutChecksum(addon: string): ShellScript {
-  const patch = JSON.stringify({ spec: { checksum: '' } });
-  return sh`${kubectl} patch addons.k3s.cattle.io ${addon} -n kube-system --type=merge -p ${patch} > /dev/null`;
+function markChanged(addon: string): Request {
+  return {
+    kind: 'request',
+    what: `mark the add-on ${addon} as changed`,
+    subject: dangerSubject('addon-checksum', addon),
+    writes: [mergePatch(addonPath(addon), { spec: { checksum: '' } })],
+  };
 }
 
 /** Removes the files from the record of written files on every server. */

@@ -241,7 +241,7 @@ export class ClusterObserver {
     return [clusterServices, helmCharts, this.#manifestsOf(server)];
   }
 
-  #manifestsOf(server: string): Fact<ManifestStates> {
+  #manifestsOf(server: string): AnyFact<ManifestStates> {
     const { fleet } = this.loaded;
     const host = fleet.hosts.get(server) ?? firstNodeOf(this.loaded.cluster());
     return manifestStates(manifestsFolder(viewOf(host, fleet)));
@@ -304,7 +304,7 @@ function unreadyNodes(
 
 function servicesIn(
   result: QueryResult | undefined,
-  manifestsFact: Fact<ManifestStates> | undefined,
+  manifestsFact: AnyFact<ManifestStates> | undefined,
   unready: ReadonlySet<string>,
 ): Pick<ObservedCluster, 'services' | 'servicesError'> {
   if (result === undefined || manifestsFact === undefined) return { services: undefined };

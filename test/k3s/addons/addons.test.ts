@@ -3,7 +3,9 @@ import type { Wait } from '../../../src/engine/action.ts';
 import type { FactReader } from '../../../src/engine/fact.ts';
 import { type AddonPod, type AddonPods, addonPods } from '../../../src/k3s/addons/addon-pods.ts';
 import { k3sAddonsStep } from '../../../src/k3s/addons/addons.ts';
+import { apiWith, readFrom } from '../../kubernetes/api-with.ts';
 import { actionsIn, decided, nodesOf } from '../rules/inventory-of.ts';
+import { waitingPod, workloads } from './workloads.ts';
 
 const pod = (name: string, more: Partial<AddonPod> = {}): AddonPod => ({
   name,
@@ -149,22 +151,31 @@ describe("k3s' own add-ons", () => {
     expect(new Set(await Promise.all(scripts)).size).toBe(3);
   });
 
-  it('are read from one answer of kubectl', () => {
-    const pending = (name: string): string =>
-      `item Pod\t${name}\t2026-12-20T02:00:30Z\t\t\t\t\tPending${'\t'.repeat(6)}`;
-    const stdout = [
-      'enabled coredns.yaml',
-      'enabled metrics-server',
-      'now 1797732060',
-      'item Deployment\tcoredns\t2026-12-20T02:00:00Z\t1',
-      'item HelmChart\ttraefik\t2026-12-20T02:00:00Z\t\t\thelm-install-traefik',
-      'item HelmChart\ttraefik-crd\t2026-12-20T02:00:00Z\t\t\thelm-install-traefik-crd',
-      'item Job\thelm-install-traefik\t2026-12-20T02:00:00Z',
-      'item Job\thelm-install-traefik-crd\t2026-12-20T02:00:00Z\t\t\t\t1',
-      `${pending('coredns-1')}False\tImagePullBackOff\t\t\tno such host`,
-      `${pending('coredns-2')}\t\tUnschedulable\t0/1 nodes are available\t`,
-    ].join('\n');
-    expect(addonPods('/m', '').parse({ code: 0, stdout, stderr: '' })).toEqual({
+  it('need no request once they have run', async () => {
+    const api = apiWith({});
+    expect(await readFrom(api, addonPods('/m', ''), () => ({ stdout: 'ran\n' }))).toEqual({ kind: 'ran' });
+    expect(api.asked).toEqual([]);
+  });
+
+  it('are read from the workloads of kube-system', async () => {
+    const unscheduled = { type: 'PodScheduled', reason: 'Unschedulable', message: '0/1 nodes are available' };
+    const served = workloads({
+      deployments: [{ metadata: { name: 'coredns' }, spec: { replicas: 1 } }],
+      charts: ['traefik', 'traefik-crd'].map((name) => ({
+        metadata: { name },
+        status: { jobName: `helm-install-${name}` },
+      })),
+      jobs: [
+        { metadata: { name: 'helm-install-traefik' } },
+        { metadata: { name: 'helm-install-traefik-crd' }, status: { succeeded: 1 } },
+      ],
+      pods: [
+        waitingPod('ImagePullBackOff', 'no such host'),
+        { metadata: { name: 'coredns-2' }, status: { phase: 'Pending', conditions: [unscheduled] } },
+      ],
+    });
+    const stdout = 'enabled coredns.yaml\nenabled metrics-server\n';
+    expect(await readFrom(served, addonPods('/m', ''), () => ({ stdout }))).toEqual({
       kind: 'seen',
       enabled: ['coredns', 'metrics-server'],
       deployments: new Map([['coredns', { desired: 1, available: 0 }]]),

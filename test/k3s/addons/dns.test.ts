@@ -4,7 +4,11 @@ import { k3sDnsStep } from '../../../src/k3s/addons/dns.ts';
 import { type DnsState, dnsState } from '../../../src/k3s/addons/dns-state.ts';
 import { type K3sNode, unreportedNode } from '../../../src/k3s/facts/nodes.ts';
 import { parseTaint } from '../../../src/k3s/rules/node-marks.ts';
+import { ApiFailure } from '../../../src/kubernetes/api-failure.ts';
+import { noKubeconfig } from '../../../src/kubernetes/relay-script.ts';
+import { apiWith, readFrom, type Served } from '../../kubernetes/api-with.ts';
 import { type AnyPlan, decided, nodesOf } from '../rules/inventory-of.ts';
+import { waitingPod, workloads } from './workloads.ts';
 
 const version = 'v1.33.4+k3s1';
 const node = (more: Partial<K3sNode> = {}): K3sNode => ({
@@ -101,28 +105,54 @@ describe('cluster DNS', () => {
     });
   });
 
-  it.each<[string, Partial<DnsState>]>([
-    ['running\n', { kind: 'running' }],
-    ['off\n', { kind: 'off' }],
-    ['now 1\n', { kind: 'pending', because: 'it is not installed yet' }],
-    ['item Deployment\tcoredns\t\t2\t1\n', { kind: 'running' }],
-    ['item Deployment\tcoredns\t\t0\t\n', { kind: 'off', because: 'CoreDNS is scaled to 0' }],
+  const coreDns = (replicas: number, status = {}) => [
+    { metadata: { name: 'coredns' }, spec: { replicas }, status },
+  ];
+  const refused = { conditions: [{ type: 'ReplicaFailure', message: 'exceeded quota' }] };
+  const events = [
+    {
+      involvedObject: { namespace: 'kube-system', name: 'coredns-1' },
+      type: 'Warning',
+      message: 'runc failed',
+    },
+  ];
+  const down = (code: number): Served =>
+    workloads({ deployments: new ApiFailure('down', { relay: { code, stdout: '', stderr: '' } }) });
+
+  it('that runs costs one request', async () => {
+    const api = apiWith(workloads({ deployments: coreDns(2, { availableReplicas: 1 }) }));
+    expect(await readFrom(api, dnsState('/server'))).toEqual({ kind: 'running' });
+    expect(api.asked).toHaveLength(1);
+  });
+
+  it.each<[Partial<DnsState>, Served]>([
+    [{ kind: 'pending', because: 'it is not installed yet' }, workloads({})],
+    [{ kind: 'pending', because: 'the API does not answer: down' }, down(1)],
+    [{ kind: 'off', because: 'CoreDNS is scaled to 0' }, workloads({ deployments: coreDns(0) })],
     [
-      'item Deployment\tcoredns\t\t1\t\nitem Pod\tcoredns-1\t\t\t\t\t\tPending\t\t\t\t\t\tFalse\tErrImagePull\t\t\tno such host\n',
       { kind: 'pending', because: 'pod coredns-1 is ErrImagePull: no such host' },
+      workloads({ deployments: coreDns(1), pods: [waitingPod('ErrImagePull', 'no such host')], events }),
     ],
     [
-      'item Deployment\tcoredns\t\t1\t\t\t\t\t\t\t\t\t\t\t\t\t\t  exceeded quota\n',
       { because: 'its pods cannot be created: exceeded quota' },
+      workloads({ deployments: coreDns(1, refused) }),
     ],
-    ...[
-      ['ContainerCreating', ''],
-      ['CrashLoopBackOff', 'back-off 10s'],
-    ].map(([reason, message]): [string, Partial<DnsState>] => [
-      `item Deployment\tcoredns\nitem Pod\tcoredns-1\t\t\t\t\t\tPending\t\t\t\t\t\tFalse\t${reason}\t\t\t${message}\npod-event \tkube-system\tcoredns-1\tWarning\tFailed\trunc failed\n`,
-      { because: `pod coredns-1 is ${reason}: runc failed` },
-    ]),
-  ])('is read from %j', (stdout, state) => {
-    expect(dnsState('/server').parse({ code: 0, stdout, stderr: '' })).toMatchObject(state);
+    [
+      { because: 'pod coredns-1 is ContainerCreating: runc failed' },
+      workloads({ deployments: coreDns(1), pods: [waitingPod('ContainerCreating')], events }),
+    ],
+    [
+      { because: 'pod coredns-1 is CrashLoopBackOff: runc failed' },
+      workloads({ deployments: coreDns(1), pods: [waitingPod('CrashLoopBackOff', 'back-off 10s')], events }),
+    ],
+  ])('is read as %j', async (state, served) => {
+    expect(await readFrom(served, dnsState('/server'))).toMatchObject(state);
+  });
+
+  it('is off without its manifest, unless k3s has never started', async () => {
+    const kinds = [workloads({}), down(1), down(noKubeconfig)].map(
+      async (served) => (await readFrom(served, dnsState('/server'), () => ({ code: 1 }))).kind,
+    );
+    expect(await Promise.all(kinds)).toEqual(['off', 'off', 'pending']);
   });
 });

@@ -69,3 +69,22 @@ export function clusterWith(objects: readonly TestObject[]): Served {
   }
   return { ...served, '/apis': { groups } };
 }
+
+/** @param kinds as k3s records them: `apps/v1, Kind=Deployment` */
+export function addon(name: string, ...kinds: readonly string[]): TestObject {
+  const annotations = { 'addon.k3s.cattle.io/gvks': kinds.join(';') };
+  return object('k3s.cattle.io/v1', 'Addon', {
+    namespace: 'kube-system',
+    name,
+    uid: `addon ${name}`,
+    annotations,
+  });
+}
+
+export function ofAddon(name: string): Fields {
+  const annotations = {
+    'objectset.rio.cattle.io/owner-gvk': 'k3s.cattle.io/v1, Kind=Addon',
+    'objectset.rio.cattle.io/owner-name': name,
+  };
+  return { annotations };
+}

@@ -14,7 +14,6 @@ import {
   type Nodes,
   nodesOf,
   password,
-  scriptsIn,
   settled,
   shownOf,
   writtenBy,
@@ -160,7 +159,18 @@ const object = (kind: string, path: string, more: Partial<OwnedObject> = {}): Ow
   const [name = '', namespace = ''] = path.split('/').reverse();
   const uid = `${kind} ${path}`;
   const harmless = { isProtected: false, dataReason: '', dataObject: '', manager: '' } as const;
-  return { apiVersion: 'v1', kind, namespace, name, uid, addon: 'app', owners: [], ...harmless, ...more };
+  return {
+    apiVersion: 'v1',
+    kind,
+    namespace,
+    name,
+    uid,
+    path: `/${kind}/${path}`,
+    addon: 'app',
+    owners: [],
+    ...harmless,
+    ...more,
+  };
 };
 
 describe('objects of manifests that have left the inventory', () => {
@@ -198,8 +208,14 @@ describe('objects of manifests that have left the inventory', () => {
       'delete Namespace shop, ConfigMap default/settings',
       'forget app.yaml (on s2)',
     ]);
-    expect(scriptsIn(plan)).toMatch(/"settings".*"Namespace".*"Addon"/);
-    expect(scriptsIn(plan)).not.toContain('"y"');
+    const [request] = plan.verdict === 'change' ? plan.actions : [];
+    // An object that has been recreated fails its precondition.
+    expect(request?.kind === 'request' && request.writes).toMatchObject([
+      [{ path: config.path, body: { preconditions: { uid: config.uid } } }],
+      [],
+      [{ path: '/Namespace/shop' }],
+      [{ method: 'DELETE', path: '/apis/k3s.cattle.io/v1/namespaces/kube-system/addons/app' }],
+    ]);
   });
 
   it('are one danger, whose subject also has the objects that its text only counts', async () => {
@@ -311,7 +327,8 @@ describe('objects of manifests that have left the inventory', () => {
         ],
       }),
     ]);
-    expect(actionsIn(plan).slice(0, 2)).toEqual([
+    expect(actionsIn(plan).slice(0, 3)).toEqual([
+      'mark the add-on coredns as changed',
       'have k3s restore its own coredns',
       'delete HelmChartConfig kube-system/traefik',
     ]);

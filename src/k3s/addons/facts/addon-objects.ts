@@ -1,6 +1,6 @@
-import { sh } from '../../../core/shell.ts';
-import type { Fact } from '../../../engine/fact.ts';
-import { annotation, identity, jsonAt, kubectlGet, ObjectTable } from '../../facts/kubectl-get.ts';
+import type { ApiFact } from '../../../engine/fact.ts';
+import { type ApiObject, apiPath } from '../../../kubernetes/api-object.ts';
+import { addonPath } from './owned-objects.ts';
 
 /** The add-ons in the API, and those of their objects that users often edit. */
 export interface AddonObjects {
@@ -11,53 +11,54 @@ export interface AddonObjects {
   readonly editedKeys: ReadonlyMap<string, readonly string[]>;
 }
 
-/** @see https://kubernetes.io/docs/reference/using-api/server-side-apply/#field-management */
-interface ManagedFields {
-  readonly manager?: string;
-  readonly fieldsV1?: { readonly 'f:data'?: object };
-}
-
-const objects = new ObjectTable({
-  kind: identity.kind,
-  name: identity.name,
-  isDefault: annotation('storageclass.kubernetes.io/is-default-class'),
-  managedFields: jsonAt<readonly ManagedFields[]>('.metadata.managedFields', []),
-});
-
 /** `undefined` if the API does not answer. */
-export const addonObjects: Fact<AddonObjects | undefined> = {
+export const addonObjects: ApiFact<AddonObjects | undefined> = {
   key: 'k3s:addon-objects',
-  sh: sh`${kubectlGet('addons.k3s.cattle.io,storageclasses,configmaps')} -n kube-system ${objects.output}`,
-  parse: ({ stdout, code }) => {
-    if (code !== 0) return undefined;
-    const rows = objects.rows(stdout);
-    const ofKind = (kind: string): typeof rows => rows.filter((row) => row.kind === kind);
-    return {
-      addons: ofKind('Addon').map(({ name }) => name),
-      storageClasses: ofKind('StorageClass').map(({ name, isDefault }) => ({
-        name,
-        isDefault: isDefault === 'true',
-      })),
-      editedKeys: new Map(
-        ofKind('ConfigMap').map(({ name, managedFields }) => [name, managedFields.flatMap(editedKeys)]),
-      ),
-    };
+  read: async (api) => {
+    const [addons, storageClasses, configMaps] = await Promise.all([
+      api.list({ path: addonPath(), pick: nameOf, onlyMetadata: true }),
+      api.list({
+        path: apiPath('storage.k8s.io/v1', 'storageclasses'),
+        pick: storageClassOf,
+        onlyMetadata: true,
+      }),
+      api.list({
+        path: apiPath('v1', 'configmaps', { namespace: 'kube-system' }),
+        pick: editsOf,
+        onlyMetadata: true,
+      }),
+    ]);
+    return { addons, storageClasses, editedKeys: new Map(configMaps) };
   },
+  unavailable: () => undefined,
   volatile: true,
 };
 
-/** The deploy controller of k3s calls itself `deploy@NODE`, and in old versions `k3s`. */
-function editedKeys({ manager = '', fieldsV1 }: ManagedFields): readonly string[] {
-  if (/^(?:deploy@|k3s)/.test(manager)) return [];
-  return Object.keys(fieldsV1?.['f:data'] ?? {}).map((field) => field.replace(/^f:/, ''));
+function nameOf({ metadata }: ApiObject): string {
+  return metadata.name;
 }
 
-const daemonSets = new ObjectTable({ name: identity.name });
+function storageClassOf({
+  metadata: { name, annotations },
+}: ApiObject): AddonObjects['storageClasses'][number] {
+  return { name, isDefault: annotations?.['storageclass.kubernetes.io/is-default-class'] === 'true' };
+}
+
+/** The deploy controller of k3s calls itself `deploy@NODE`, and in old versions `k3s`. */
+function editsOf({ metadata }: ApiObject): readonly [name: string, keys: readonly string[]] {
+  const fields = (metadata.managedFields ?? [])
+    .filter(({ manager = '' }) => !/^(?:deploy@|k3s)/.test(manager))
+    .flatMap(({ fieldsV1 }) => Object.keys(fieldsV1?.['f:data'] ?? {}));
+  return [metadata.name, fields.map((field) => field.replace(/^f:/, ''))];
+}
 
 /** Whether ServiceLB serves a Service; `undefined` if the API does not answer. */
-export const isServiceLbUsed: Fact<boolean | undefined> = {
+export const isServiceLbUsed: ApiFact<boolean | undefined> = {
   key: 'k3s:servicelb-used',
-  sh: sh`${kubectlGet('daemonsets')} -A -l svccontroller.k3s.cattle.io/svcname ${daemonSets.output}`,
-  parse: ({ stdout, code }) => (code === 0 ? daemonSets.rows(stdout).length > 0 : undefined),
+  read: async (api) => {
+    const path = apiPath('apps/v1', 'daemonsets', { labelSelector: 'svccontroller.k3s.cattle.io/svcname' });
+    return (await api.list({ path, pick: nameOf, onlyMetadata: true })).length > 0;
+  },
+  unavailable: () => undefined,
   volatile: true,
 };

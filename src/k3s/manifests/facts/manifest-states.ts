@@ -1,9 +1,8 @@
 import { linesOf } from '../../../ansible/facts/answer-lines.ts';
 import { sh } from '../../../core/shell.ts';
-import type { Fact } from '../../../engine/fact.ts';
-import type { Answer } from '../../../ssh/connection.ts';
-import { identity, kubectlGet, ObjectTable, secondsOf, stringAt, timeAt } from '../../facts/kubectl-get.ts';
-import { lastError } from '../../facts/last-error.ts';
+import type { ApiFact, Fact } from '../../../engine/fact.ts';
+import { type ApiObject, apiPath, secondsOf } from '../../../kubernetes/api-object.ts';
+import { addonPath } from '../../addons/facts/owned-objects.ts';
 import { addonOf, isManifest, packagedFiles } from '../../rules/addons.ts';
 
 /** A file in `server/manifests`, and its state in k3s' deploy controller. */
@@ -24,17 +23,6 @@ const recentS = 40;
 /** A file that k3s has neither applied nor refused within this time will not be applied. */
 const overdueS = 120;
 
-const addons = new ObjectTable({ name: identity.name, checksum: stringAt('.spec.checksum') }, 'addon');
-const events = new ObjectTable(
-  {
-    addon: stringAt('.involvedObject.name'),
-    reason: stringAt('.reason'),
-    atS: timeAt('.lastTimestamp'),
-    message: stringAt('.message'),
-  },
-  'event',
-);
-
 /**
  * The manifests of a server, except those of k3s itself and skipped ones. k3s writes a file's checksum to its Addon once all objects are
  * applied. The reason for a failure comes from the log, and from events only if the log has none: Kubernetes throttles the events of an
@@ -42,24 +30,23 @@ const events = new ObjectTable(
  * @param directory `server/manifests`
  * @see https://github.com/k3s-io/k3s/blob/master/pkg/deploy/controller.go
  */
-export function manifestStates(directory: string): Fact<ManifestStates> {
+export function manifestStates(directory: string): ApiFact<ManifestStates> {
   return {
     key: `kubernetes:manifest-states:${directory}`,
-    sh: sh`found=
-for path in ${directory}/*; do
-  name=\${path##*/}
-  case ${` ${packagedFiles.join(' ')} `} in *" $name "*) continue ;; esac
-  [ -f "$path" ] && [ ! -e "$path.skip" ] || continue
-  sum=$(sha256sum < "$path"); found=yes
-  printf 'file %s\\t%s\\t%s\\n' "$name" "\${sum%% *}" "$(stat -L -c %Y "$path")"
-done
-[ -n "$found" ] || exit 0
-now=$(date +%s); echo "now $now"
-{ if [ -d /run/systemd/system ]; then journalctl -u k3s.service --since "@$((now - ${recentS}))" -o cat --no-pager; else tail -n 2000 /var/log/k3s.log; fi; } 2> /dev/null |
-  grep -F -e 'Failed to process config' -e AppliedManifest | tail -n 100 | sed 's/^/log /'
-${kubectlGet('addons.k3s.cattle.io')} -n kube-system ${addons.output} || exit 1
-${kubectlGet('events')} -n kube-system --field-selector involvedObject.kind=Addon ${events.output}`,
-    parse: (answer) => parseManifestStates(answer, directory),
+    read: async (api, onHost) => {
+      const disk = await onHost(manifestsOnDisk(directory));
+      if (disk.files.length === 0) return { manifests: [] };
+      const checksums = new Map(await api.list({ path: addonPath(), pick: checksumOf }));
+      const manifests = statesOf(disk, checksums, []);
+      // No event overrules that, and a list of events is read from the datastore.
+      if (manifests.every(({ state }) => state === 'applied')) return { manifests };
+      const path = apiPath('v1', 'events', {
+        namespace: 'kube-system',
+        fieldSelector: 'involvedObject.kind=Addon',
+      });
+      return { manifests: statesOf(disk, checksums, await api.list({ path, pick: attemptOf })) };
+    },
+    unavailable: ({ message }) => ({ unavailable: message }),
     volatile: true,
   };
 }
@@ -71,17 +58,63 @@ interface Attempt {
   readonly failure: string | undefined;
 }
 
-function parseManifestStates(answer: Answer, directory: string): ManifestStates {
-  if (answer.code !== 0) return { unavailable: lastError(answer) };
-  const nowS = Number(linesOf(answer.stdout, 'now')[0]);
-  const checksums = new Map(addons.rows(answer.stdout).map(({ name, checksum }) => [name, checksum]));
-  const files = linesOf(answer.stdout, 'file')
-    .map((line) => line.split('\t'))
-    .filter(([name = '']) => isManifest(name));
-  const manifests = files.map(([name = '', sha256, modified]): ManifestState => {
-    const modifiedS = Number(modified);
-    const logged = loggedFailure(linesOf(answer.stdout, 'log'), `${directory}/${name}`);
-    const event = lastEvent(answer.stdout, addonOf(name));
+type AddonEvent = Attempt & { readonly addon: string };
+
+interface ManifestsOnDisk {
+  readonly nowS: number;
+  readonly files: readonly {
+    readonly name: string;
+    readonly sha256: string;
+    readonly modifiedS: number;
+    readonly logged: ReturnType<typeof loggedFailure>;
+  }[];
+}
+
+function manifestsOnDisk(directory: string): Fact<ManifestsOnDisk> {
+  return {
+    key: `kubernetes:manifests-on-disk:${directory}`,
+    sh: sh`found=
+for path in ${directory}/*; do
+  name=\${path##*/}
+  case ${` ${packagedFiles.join(' ')} `} in *" $name "*) continue ;; esac
+  [ -f "$path" ] && [ ! -e "$path.skip" ] || continue
+  sum=$(sha256sum < "$path"); found=yes
+  printf 'file %s\\t%s\\t%s\\n' "$name" "\${sum%% *}" "$(stat -L -c %Y "$path")"
+done
+[ -n "$found" ] || exit 0
+now=$(date +%s); echo "now $now"
+{ if [ -d /run/systemd/system ]; then journalctl -u k3s.service --since "@$((now - ${recentS}))" -o cat --no-pager; else tail -n 2000 /var/log/k3s.log; fi; } 2> /dev/null |
+  grep -F -e 'Failed to process config' -e AppliedManifest | tail -n 100 | sed 's/^/log /'`,
+    parse: ({ stdout }) => ({
+      nowS: Number(linesOf(stdout, 'now')[0]),
+      files: linesOf(stdout, 'file')
+        .map((line) => line.split('\t'))
+        .filter(([name = '']) => isManifest(name))
+        .map(([name = '', sha256 = '', modified]) => ({
+          name,
+          sha256,
+          modifiedS: Number(modified),
+          logged: loggedFailure(linesOf(stdout, 'log'), `${directory}/${name}`),
+        })),
+    }),
+    volatile: true,
+  };
+}
+
+function checksumOf({
+  metadata,
+  spec,
+}: ApiObject<{ checksum?: string }>): readonly [string, string | undefined] {
+  return [metadata.name, spec?.checksum];
+}
+
+function statesOf(
+  { nowS, files }: ManifestsOnDisk,
+  checksums: ReadonlyMap<string, string | undefined>,
+  events: readonly AddonEvent[],
+): readonly ManifestState[] {
+  return files.map(({ name, sha256, modifiedS, logged }): ManifestState => {
+    const event = lastEvent(events, addonOf(name));
     const isCurrent = logged !== undefined && logged.atS > modifiedS && nowS - logged.atS <= recentS;
     const failed = (reason: string): ManifestState => ({
       name,
@@ -99,7 +132,6 @@ function parseManifestStates(answer: Answer, directory: string): ManifestStates 
       ? failed('the checksum of its Addon differs from the file, and k3s reports no error')
       : { name, state: 'pending', reason: '' };
   });
-  return { manifests };
 }
 
 /** The last attempt in the log, if it failed. One line has the errors of all files. */
@@ -124,14 +156,33 @@ function unquoted(text: string): string {
     .replace(/\\(["\\nt])/g, (_all, letter: string) => ({ n: '\n', t: ' ' })[letter] ?? letter);
 }
 
-function lastEvent(stdout: string, name: string): Attempt | undefined {
+interface EventObject {
+  readonly involvedObject: { readonly name?: string };
+  readonly reason?: string;
+  readonly lastTimestamp?: string | null;
+  readonly message?: string;
+}
+
+function attemptOf({
+  involvedObject,
+  reason = '',
+  lastTimestamp,
+  message = '',
+}: EventObject): AddonEvent | undefined {
+  if (!/^AppliedManifest$|Failed$/.test(reason)) return undefined;
+  return {
+    addon: involvedObject.name ?? '',
+    atS: secondsOf(lastTimestamp) ?? 0,
+    failure:
+      reason === 'AppliedManifest'
+        ? undefined
+        : message.replace(/\n.*/s, '').replace(/^.*? at ".*?" failed: /, ''),
+  };
+}
+
+function lastEvent(events: readonly AddonEvent[], name: string): Attempt | undefined {
   return events
-    .rows(stdout)
-    .filter(({ addon, reason }) => addon === name && /^AppliedManifest$|Failed$/.test(reason))
-    .map(({ reason, atS = 0, message }) => ({
-      atS,
-      failure: reason === 'AppliedManifest' ? undefined : message.replace(/^.*? at ".*?" failed: /, ''),
-    }))
+    .filter(({ addon }) => addon === name)
     .sort(
       (one, other) =>
         one.atS - other.atS || Number(one.failure === undefined) - Number(other.failure === undefined),

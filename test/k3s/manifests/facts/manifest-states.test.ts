@@ -6,8 +6,8 @@ import { sha256Of } from '../../../../src/ansible/facts/file.ts';
 import { type ManifestStates, manifestStates } from '../../../../src/k3s/manifests/facts/manifest-states.ts';
 import { failureGraceS } from '../../../../src/k3s/manifests/rules/manifest-failures.ts';
 import { parseManifest } from '../../../../src/k3s/manifests/rules/manifest-objects.ts';
-import { binaryPath } from '../../../../src/k3s/rules/paths.ts';
 import { emptyFolder } from '../../../cli/run-fleet.ts';
+import { readFrom } from '../../../kubernetes/api-with.ts';
 
 const content = 'kind: ConfigMap\n';
 const ago = (seconds: number): Date => new Date(Date.now() - seconds * 1000);
@@ -21,14 +21,14 @@ interface Server {
   readonly events?: readonly (readonly [agoS: number, reason: string, message: string])[];
 }
 
-/** Runs the real script on a directory, with programs in the place of kubectl and the journal. */
+/** Runs the real script on a directory, with a program in the place of the journal. */
 function statesOf({
   files = ['app.yaml'],
   writtenAgoS = 60,
   isApplied,
   log = [],
   events = [],
-}: Server): ManifestStates {
+}: Server): Promise<ManifestStates> {
   const root = emptyFolder();
   const directory = join(root, 'my manifests');
   mkdirSync(directory);
@@ -40,21 +40,25 @@ function statesOf({
     ([agoS, text]) =>
       `time="${ago(agoS).toISOString()}" level=error msg=${JSON.stringify(text.replaceAll('DIR', directory))}\n`,
   );
-  const eventLines = events.map(
-    ([agoS, reason, text]) => `event app\t${reason}\t${ago(agoS).toISOString()}\t${text}\n`,
-  );
   writeFileSync(join(root, 'log'), logLines.join(''));
-  writeFileSync(join(root, 'events'), eventLines.join(''));
-  writeFileSync(join(root, 'addons.k3s.cattle.io'), `addon app\t${isApplied ? sha256Of(content) : ''}\n`);
-  writeFileSync(join(root, 'k3s'), `#!/bin/sh\ncat "${root}/$3"\n`, { mode: 0o755 });
   writeFileSync(join(root, 'journalctl'), `#!/bin/sh\ncat "${root}/log"\n`, { mode: 0o755 });
-  const fact = manifestStates(directory);
-  const script = fact.sh.text.replaceAll(binaryPath, join(root, 'k3s')).replace('/run/systemd/system', root);
-  const { status, stdout, stderr } = spawnSync('sh', ['-c', script], {
-    encoding: 'utf8',
-    env: { PATH: `${root}:${process.env.PATH}` },
-  });
-  return fact.parse({ code: status ?? 1, stdout, stderr });
+  const served = {
+    '/apis/k3s.cattle.io/v1/namespaces/kube-system/addons': [
+      { metadata: { name: 'app' }, spec: { checksum: isApplied ? sha256Of(content) : '' } },
+    ],
+    '/api/v1/namespaces/kube-system/events': events.map(([agoS, reason, message]) => ({
+      involvedObject: { name: 'app' },
+      lastTimestamp: ago(agoS).toISOString(),
+      reason,
+      message,
+    })),
+  };
+  return readFrom(served, manifestStates(directory), ({ sh }) =>
+    spawnSync('sh', ['-c', sh.text.replace('/run/systemd/system', root)], {
+      encoding: 'utf8',
+      env: { PATH: `${root}:${process.env.PATH}` },
+    }),
+  );
 }
 
 const missing = 'namespaces "shop" not found';
@@ -121,12 +125,12 @@ describe('the state of a manifest', () => {
       'failed',
       "Object 'Kind' is missing",
     ],
-  ])('%s', (_name, server, state, reason) => {
-    expect(statesOf(server)).toEqual({ manifests: [{ name: 'app.yaml', state, reason }] });
+  ])('%s', async (_name, server, state, reason) => {
+    expect(await statesOf(server)).toEqual({ manifests: [{ name: 'app.yaml', state, reason }] });
   });
 
-  test('files that k3s ignores, and its own, have none', () => {
-    expect(statesOf({ files: ['app.yaml', 'app.yaml.skip', 'notes.txt', 'coredns.yaml'] })).toEqual({
+  test('files that k3s ignores, and its own, have none', async () => {
+    expect(await statesOf({ files: ['app.yaml', 'app.yaml.skip', 'notes.txt', 'coredns.yaml'] })).toEqual({
       manifests: [],
     });
   });
