@@ -49,26 +49,31 @@ export interface Run {
   readonly warningIn?: (answer: Answer) => DeclaredProblem | undefined;
   /** See `plural` of a danger. */
   readonly plural?: string;
+  /** It only serves another action of its change, so plans that differ in it are equal. */
+  readonly isPreparation?: true;
 }
 
 /**
  * Sends writes to Kubernetes' API through a host. After a conflict, such as a failed precondition, the step queries and plans again.
  * Plans are compared by its subject, so a `resourceVersion` in a write makes none stale.
  */
-export interface Request extends Pick<Run, 'what' | 'host' | 'subject' | 'deletesData' | 'plural'> {
+export interface Request
+  extends Pick<Run, 'what' | 'host' | 'subject' | 'deletesData' | 'plural' | 'isPreparation'> {
   readonly kind: 'request';
   readonly writes: ApiWrites;
   /** On the host. Default: that of the admin. */
   readonly kubeconfig?: string;
   /** Default: `removes` if a write deletes. */
   readonly danger?: DangerKind | 'none';
-  /** It only serves another action of its change, so plans that differ in it are equal. */
-  readonly isPreparation?: true;
 }
 
 /** The actions that their step describes in words. */
 export function isDescribed(action: Action): action is Run | Request {
   return action.kind === 'run' || action.kind === 'request';
+}
+
+export function isPreparation(action: Action): boolean {
+  return 'isPreparation' in action && action.isPreparation === true;
 }
 
 /** The exit status of a script with `checksFirst`. EX_TEMPFAIL in sysexits.h. */
@@ -210,7 +215,7 @@ export interface Wait {
    * that does not meet the condition.
    */
   readonly retry?: (value: unknown) => ShellScript | ApiWrites | undefined;
-  /** The host on which `retry` and `undo` run. Default: the one that is queried. */
+  /** The host on which `retry` and `undo` run. Default: the one that is queried, and writes have the login of `fact`. */
   readonly actsOn?: string | undefined;
   /** Receives the output of the script from `retry`. */
   readonly retried?: (answer: Answer) => void;

@@ -38,7 +38,8 @@ export interface Fact<Value> {
 
 /** A read-only query of Kubernetes' API, through a host and with its credentials. */
 export interface ApiFact<Value> extends Pick<Fact<Value>, 'key'> {
-  readonly volatile: NonNullable<Fact<Value>['volatile']>;
+  /** `undefined` only for a fact that nothing but an action on its host changes. */
+  readonly volatile: Fact<Value>['volatile'];
   /** On the host. Default: that of the admin, which only a server has. */
   readonly kubeconfig?: string;
   /** @param onHost runs a shell query on the same host, for a fact that needs both */

@@ -2,6 +2,7 @@ import { FleetError } from '../../core/errors.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import type { Answer } from '../../ssh/connection.ts';
 import type { Action, Request, Run, Upload } from '../action.ts';
+import { isShellFact } from '../fact.ts';
 import { storeWaitResult, waitUntilHolds } from '../facts/wait.ts';
 import { controlNode } from '../hosts/action-clock.ts';
 import type { Known } from '../hosts/fact-store.ts';
@@ -62,6 +63,8 @@ export async function performAlone(
     case 'wait': {
       const target = sessionOf(action.host);
       const actor = sessionOf(action.actsOn ?? action.host);
+      const login =
+        action.actsOn !== undefined || isShellFact(action.fact) ? undefined : action.fact.kubeconfig;
       const known = await acting(
         waitUntilHolds(
           action,
@@ -70,7 +73,8 @@ export async function performAlone(
           (reason) => report.waiting(action.what, reason, scaled(action.deadlineMs)),
           {
             run: (script) => context.beforeChange(actor).then(() => locks.act(actor, script)),
-            write: (writes) => context.beforeChange(actor).then(() => sendWrites(locks, actor, writes)),
+            write: (writes) =>
+              context.beforeChange(actor).then(() => sendWrites(locks, actor, writes, login)),
           },
           task.askInRun,
         ),

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { maskSecretArguments } from '../../core/given-secrets.ts';
 import type { Digests } from '../../core/keyed-digest.ts';
 import { reveal, Secret, withHiddenParts } from '../../core/secret.ts';
-import type { Action } from '../action.ts';
+import { type Action, isPreparation } from '../action.ts';
 import { describeAction } from '../actions/action-text.ts';
 import type { Task } from '../play.ts';
 import type { AnyChange } from '../step.ts';
@@ -31,10 +31,8 @@ export function changeDigests(
   { task, secrets = [] }: DigestedTask,
   { actions, diff = [], replaces }: AnyChange,
 ): ChangeDigests | undefined {
-  const onHost = actions.filter((action) =>
-    action.kind === 'wait' || action.kind === 'request'
-      ? action.isPreparation !== true
-      : action.kind !== 'save' && action.kind !== 'collect',
+  const onHost = actions.filter(
+    (action) => !isPreparation(action) && action.kind !== 'save' && action.kind !== 'collect',
   );
   if (onHost.length === 0) return undefined;
   const contents = onHost.flatMap((action) =>

@@ -1,5 +1,5 @@
 import { Secret } from '../../core/secret.ts';
-import { type Action, isDescribed } from '../action.ts';
+import { type Action, isDescribed, isPreparation } from '../action.ts';
 import { describeAction } from '../actions/action-text.ts';
 import { type Danger, type DangerKind, type DangerSubject, dangerSubject } from '../danger.ts';
 import type { AnyChange } from '../step.ts';
@@ -29,7 +29,8 @@ export function isAllDanger({ actions, dangers = [] }: Pick<AnyChange, 'dangers'
       ? isDescribed(action) && action.what === what
       : JSON.stringify(subject) === JSON.stringify(subjectOf(action));
   return actions.every(
-    (action) => dangerOf(action) !== 'none' || dangers.some((one) => isNamed(action, one)),
+    (action) =>
+      isPreparation(action) || dangerOf(action) !== 'none' || dangers.some((one) => isNamed(action, one)),
   );
 }
 

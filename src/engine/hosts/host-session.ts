@@ -121,7 +121,8 @@ export class HostSession {
   async #read(fact: ApiFact<unknown>, watcher?: Watcher): Promise<Known> {
     const stamp = this.clock.stamp();
     const onHost: AskOnHost = async (part) => {
-      if (watcher !== undefined) this.facts.forget([part.key]);
+      // A fact that is not volatile is read again only on demand, or when its parts are outdated too.
+      if (watcher !== undefined || fact.volatile === undefined) this.facts.forget([part.key]);
       const known = (await this.ask([part])).get(part.key) as Known;
       if ('error' in known) throw known.error;
       return known.value as ReturnType<typeof part.parse>;

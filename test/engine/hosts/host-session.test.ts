@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { raw } from '../../../src/core/shell.ts';
+import type { ApiFact } from '../../../src/engine/fact.ts';
 import { Sessions } from '../../../src/engine/hosts/sessions.ts';
 import { LocalConnection } from '../../../src/ssh/local-connection.ts';
 import { here } from '../run-here.ts';
@@ -54,3 +55,21 @@ test.runIf(process.platform === 'linux')(
     expect(answers.get('nodes')).toMatchObject({ value: 'through both\n' });
   },
 );
+
+test('a fact of the API that is asked again reads its part on the host again', async ({ onTestFinished }) => {
+  const connection = new LocalConnection('a');
+  onTestFinished(() => connection.close());
+  const sessions = new Sessions({ connect: async () => connection, becomeOf: () => undefined }, () => {});
+  const session = sessions.of('a', undefined);
+  let readings = 0;
+  const fact: ApiFact<number> = {
+    key: 'whole',
+    volatile: undefined,
+    read: (_api, onHost) => onHost({ key: 'part', sh: raw('true'), parse: () => ++readings }),
+    unavailable: () => 0,
+  };
+  await session.ask([fact]);
+  expect((await session.ask([fact])).get(fact.key)).toEqual({ value: 1 });
+  session.facts.forget([fact.key]);
+  expect((await session.ask([fact])).get(fact.key)).toEqual({ value: 2 });
+});
