@@ -1,7 +1,5 @@
-import { sh } from '../../core/shell.ts';
-import type { Fact } from '../../engine/fact.ts';
-import { binaryPath } from '../rules/paths.ts';
-import { identity, kubectlGet, ObjectTable, stringAt } from './kubectl-get.ts';
+import type { ApiFact } from '../../engine/fact.ts';
+import { type ApiObject, apiPath } from '../../kubernetes/api-object.ts';
 
 /** A pod that no controller recreates after deletion. */
 export interface BarePod {
@@ -10,18 +8,18 @@ export interface BarePod {
   readonly name: string;
 }
 
-const pods = new ObjectTable({
-  ...identity,
-  node: stringAt('.spec.nodeName'),
-  owners: stringAt('.metadata.ownerReferences[*].kind'),
-});
-
-/** Running pods without a controller. Static pods belong to their Node. */
-export const barePods: Fact<readonly BarePod[]> = {
+/** Running pods without a controller; `undefined` if the API does not answer. Static pods belong to their Node. */
+export const barePods: ApiFact<readonly BarePod[] | undefined> = {
   key: 'k3s:bare-pods',
-  sh: sh`[ -x ${binaryPath} ] || exit 0
-${kubectlGet('pods', 20)} -A --field-selector=status.phase=Running ${pods.output} 2> /dev/null | awk -F '\\t' '${pods.awk('owners')} == ""'`,
-  parse: ({ stdout }) =>
-    pods.rows(stdout).map(({ node, namespace, name }) => ({ node, name: `${namespace}/${name}` })),
+  read: (api) =>
+    api.list({ path: apiPath('v1', 'pods', { fieldSelector: 'status.phase=Running' }), pick: barePodOf }),
+  unavailable: () => undefined,
   volatile: true,
 };
+
+function barePodOf({ metadata, spec }: ApiObject<{ readonly nodeName?: string }>): BarePod | undefined {
+  const { namespace, name, ownerReferences = [] } = metadata;
+  return ownerReferences.length > 0
+    ? undefined
+    : { node: spec?.nodeName ?? '', name: `${namespace}/${name}` };
+}

@@ -1,5 +1,6 @@
 import { linesOf } from '../../ansible/facts/answer-lines.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
+import { parseJson } from '../../kubernetes/api-object.ts';
 import { fleetFolder } from '../rules/paths.ts';
 import { caRotationFolder } from './ca-rotation.ts';
 import {
@@ -8,7 +9,6 @@ import {
   type RotationRecord,
   rollbackSchema,
 } from './cluster-record.ts';
-import { parseJson } from './kubectl-get.ts';
 import { schemaProblem } from './schema-problem.ts';
 
 /** The migration of the files with which fleet marked operations before the cluster record. Writing the record deletes them. */

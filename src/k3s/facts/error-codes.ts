@@ -121,7 +121,7 @@ export const certificateRejected = waitHopeless.variant({
   message: ({ what, output }: { what: string; output: string }) =>
     `stopped waiting for ${what}: a certificate is rejected: ${output}`,
   fix: 'Run fleet certs: it shows which certificates have expired, and how to renew them. If none has, fleet check compares the clocks.',
-  example: { what: 'node1 to be Ready', output: 'error: You must be logged in to the server (Unauthorized)' },
+  example: { what: 'node1 to be Ready', output: 'Unauthorized' },
 });
 
 export const nothingStartsK3s = waitHopeless.variant({

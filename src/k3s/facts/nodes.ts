@@ -120,7 +120,7 @@ export type NodeObject = ApiObject<
   { readonly unschedulable?: boolean; readonly taints?: readonly Partial<Taint>[] },
   {
     readonly conditions?: readonly Condition[];
-    readonly addresses?: readonly { readonly address?: string }[];
+    readonly addresses?: readonly { readonly type?: string; readonly address?: string }[];
     readonly allocatable?: StringMap;
     readonly nodeInfo?: { readonly kubeletVersion?: string; readonly bootID?: string };
   }

@@ -1,13 +1,15 @@
-import { sh } from '../../core/shell.ts';
-import type { Fact } from '../../engine/fact.ts';
+import type { ApiFact } from '../../engine/fact.ts';
+import { type ApiObject, apiPath, type Metadata, type StringMap } from '../../kubernetes/api-object.ts';
 import type { NodeSelectorTerm } from '../rules/selectors.ts';
-import { identity, jsonAt, kubectlGet, ObjectTable, stringAt } from './kubectl-get.ts';
 
 /** A PersistentVolume that only some nodes can mount. */
 export interface PinnedVolume {
   readonly name: string;
+  readonly uid: string;
   /** `namespace/name`; empty if it was never bound. */
   readonly claim: string;
+  /** `undefined` until the claim is bound. */
+  readonly claimUid: string | undefined;
   /** `10Gi` */
   readonly capacity: string;
   /** Its claim was deleted. */
@@ -17,25 +19,37 @@ export interface PinnedVolume {
   readonly terms: readonly NodeSelectorTerm[];
 }
 
-const volumes = new ObjectTable({
-  name: identity.name,
-  claim: stringAt('.spec.claimRef.namespace', '.spec.claimRef.name'),
-  capacity: stringAt('.spec.capacity.storage'),
-  isReleased: { paths: ['.status.phase'], parse: (phase) => phase === 'Released' || phase === 'Failed' },
-  isDeleted: { paths: ['.metadata.deletionTimestamp'], parse: (time) => time !== '' },
-  terms: jsonAt<readonly NodeSelectorTerm[]>('.spec.nodeAffinity.required.nodeSelectorTerms', []),
-});
+type VolumeObject = ApiObject<
+  {
+    readonly claimRef?: Partial<Metadata>;
+    readonly capacity?: StringMap;
+    readonly nodeAffinity?: {
+      readonly required?: { readonly nodeSelectorTerms?: readonly NodeSelectorTerm[] };
+    };
+  },
+  { readonly phase?: string }
+>;
 
 /** `undefined` if the API does not answer. */
-export const pinnedVolumes: Fact<readonly PinnedVolume[] | undefined> = {
+export const pinnedVolumes: ApiFact<readonly PinnedVolume[] | undefined> = {
   key: 'k3s:pinned-volumes',
-  sh: sh`${kubectlGet('persistentvolumes', 20)} ${volumes.output}`,
-  parse: ({ stdout, code }) =>
-    code === 0
-      ? volumes
-          .rows(stdout)
-          .filter(({ terms }) => terms.length > 0)
-          .map((volume) => ({ ...volume, claim: volume.claim.replace(' ', '/') }))
-      : undefined,
+  read: (api) => api.list({ path: apiPath('v1', 'persistentvolumes'), pick: pinnedVolumeOf }),
+  unavailable: () => undefined,
   volatile: true,
 };
+
+function pinnedVolumeOf({ metadata, spec = {}, status = {} }: VolumeObject): PinnedVolume | undefined {
+  const { claimRef, capacity, nodeAffinity } = spec;
+  const terms = nodeAffinity?.required?.nodeSelectorTerms ?? [];
+  if (terms.length === 0) return undefined;
+  return {
+    name: metadata.name,
+    uid: metadata.uid,
+    claim: claimRef?.namespace && claimRef.name ? `${claimRef.namespace}/${claimRef.name}` : '',
+    claimUid: claimRef?.uid,
+    capacity: capacity?.storage ?? '',
+    isReleased: status.phase === 'Released' || status.phase === 'Failed',
+    isDeleted: metadata.deletionTimestamp !== undefined,
+    terms,
+  };
+}

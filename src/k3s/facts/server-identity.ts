@@ -1,9 +1,10 @@
 import { linesOf } from '../../ansible/facts/answer-lines.ts';
-import { type ShellScript, sh } from '../../core/shell.ts';
-import { scaled } from '../../core/timeout-factor.ts';
-import type { Fact } from '../../engine/fact.ts';
-import { kubectl } from '../rules/paths.ts';
-import { apiGet } from './api-get.ts';
+import { sh } from '../../core/shell.ts';
+import type { ApiFact, Fact } from '../../engine/fact.ts';
+import { ApiFailure } from '../../kubernetes/api-failure.ts';
+import { type ApiObject, apiPath, parseJson } from '../../kubernetes/api-object.ts';
+import type { Api } from '../../kubernetes/api-reader.ts';
+import { adminKubeconfig } from '../../kubernetes/credentials.ts';
 import { byDirectories, reportIn, reportScript, type ServerReport } from './server-report.ts';
 
 /** What the API of a server reports about its cluster. */
@@ -19,30 +20,55 @@ export interface ServerIdentity extends ServerReport {
   readonly live?: LiveCluster | undefined;
 }
 
+/** Every command would wait this long for a server without a quorum. */
+const deadlineMs = 3000;
+
 /** The report of a server with the results of its API, for `identifyCluster`. */
-export const serverIdentity = byDirectories(
-  (directories, subject): Fact<ServerIdentity> => ({
-    key: `k3s:identity:${subject}`,
+export const serverIdentity = byDirectories((directories, subject): ApiFact<ServerIdentity> => {
+  const onDisk: Fact<{ readonly report: ServerReport; readonly asksApi: boolean }> = {
+    key: `k3s:identity:disk:${subject}`,
     sh: sh`${reportScript(directories)}
-${liveScript(directories.k3sServerLocation)}`,
-    parse: ({ stdout }) => {
-      const [cluster] = linesOf(stdout, 'cluster');
-      const live = cluster === undefined ? undefined : { cluster, members: linesOf(stdout, 'peer') };
-      return { ...reportIn(stdout, directories), live };
+${whetherToAsk}`,
+    parse: ({ stdout }) => ({
+      report: reportIn(stdout, directories),
+      asksApi: linesOf(stdout, 'ask').length > 0,
+    }),
+  };
+  return {
+    key: `k3s:identity:${subject}`,
+    volatile: undefined,
+    read: async (api, onHost) => {
+      const { report, asksApi } = await onHost(onDisk);
+      return { ...report, live: asksApi ? await liveCluster(api, report) : undefined };
     },
-  }),
-);
+    // `liveCluster` bears every failure, because the report must not be lost with it.
+    unavailable: (failure) => {
+      throw failure;
+    },
+  };
+});
+
+/** Only if the record does not match the disk, and the port of the API is open: a connection costs round trips. 0A is LISTEN. */
+const whetherToAsk = sh`[ -n "$ca" ] && [ -e "$unit" ] || exit 0
+if [ -n "$(field cluster)" ] && [ "$(field ca)" = "$ca" ] && { [ -z "$member" ] || [ "$(field member)" = "$member" ]; }; then exit 0; fi
+port=$(sed -n 's/^ *server: .*:\\([0-9][0-9]*\\)$/\\1/p' ${adminKubeconfig} 2> /dev/null | head -n 1)
+! grep -Eqs ":$(printf %04X "\${port:-443}") [0-9A-F]+:0000 0A " /proc/net/tcp6 /proc/net/tcp || echo 'ask api'`;
 
 /** `/db/info` is k3s' list of etcd members. Source: pkg/etcd of k3s. */
-function liveScript(dataFolder: string): ShellScript {
-  const get = (path: string): ShellScript =>
-    sh`if command -v curl > /dev/null; then ${apiGet(`${dataFolder}/server`, path)}
-  else ${kubectl} get --raw ${path} --request-timeout=${scaled(5)}s 2> /dev/null; fi`;
-  return sh`[ -n "$ca" ] && [ -e "$unit" ] || exit 0
-if [ -n "$(field cluster)" ] && [ "$(field ca)" = "$ca" ] && { [ -z "$member" ] || [ "$(field member)" = "$member" ]; }; then exit 0; fi
-uid=$(${get('/api/v1/namespaces/kube-system')} | sed -n 's/.*"uid": *"\\([^"]*\\)".*/\\1/p')
-[ -n "$uid" ] || exit 0
-echo "cluster $uid"
-[ -z "$member" ] || ${get('/db/info')} | grep -o '"name":"[^"]*"' | sed 's/^"name":"\\(.*\\)"$/peer \\1/'
-true`;
+async function liveCluster(api: Api, { member }: ServerReport): Promise<LiveCluster | undefined> {
+  const get = async <Value>(path: string): Promise<Partial<Value>> => {
+    try {
+      return parseJson(await api.text(path, deadlineMs), {});
+    } catch (error) {
+      if (error instanceof ApiFailure) return {};
+      throw error;
+    }
+  };
+  const [{ metadata }, etcd] = await Promise.all([
+    get<ApiObject>(apiPath('v1', 'namespaces', { name: 'kube-system' })),
+    member === undefined ? undefined : get<{ members: readonly { name?: string }[] }>('/db/info'),
+  ]);
+  return (
+    metadata && { cluster: metadata.uid, members: (etcd?.members ?? []).flatMap(({ name }) => name || []) }
+  );
 }

@@ -4,7 +4,7 @@ import { userName } from '../../core/local-system.ts';
 import type { Redactor, Secret } from '../../core/secret.ts';
 import { type Approval, notPlanned } from '../../engine/approval/approval.ts';
 import { originOf } from '../../engine/event.ts';
-import type { Fact } from '../../engine/fact.ts';
+import type { AnyFact } from '../../engine/fact.ts';
 import type { RunRecorder } from '../../engine/run/run-recorder.ts';
 import type { RunResult } from '../../engine/run/run-result.ts';
 import type { Notice } from '../../engine/step.ts';
@@ -69,7 +69,7 @@ export class HistoryRecorder implements RunRecorder {
     return this.options.keeper.token;
   }
 
-  factsOf(host: string): readonly Fact<unknown>[] {
+  factsOf(host: string): readonly AnyFact<unknown>[] {
     return [historyCopy, this.options.keeper.factOf(host) ?? []].flat();
   }
 

@@ -1,6 +1,6 @@
 import { FleetError, type Problem } from '../../core/errors.ts';
 import type { Secret } from '../../core/secret.ts';
-import type { Fact } from '../../engine/fact.ts';
+import type { AnyFact } from '../../engine/fact.ts';
 import type { RolloutRun } from '../../engine/waves.ts';
 import type { ServerIdentity } from '../facts/server-identity.ts';
 import { recordAction } from '../node/record-writes.ts';
@@ -17,7 +17,7 @@ import {
 
 export interface KeeperOptions {
   /** The query of each server. */
-  readonly facts: ReadonlyMap<string, Fact<ServerIdentity>>;
+  readonly facts: ReadonlyMap<string, AnyFact<ServerIdentity>>;
   readonly activity: Activity;
   /** `up --force-bootstrap`: the cluster of the records is given up if no server has it any more. */
   readonly acceptsNewCluster: boolean;
@@ -37,7 +37,7 @@ export class RecordKeeper {
     return this.#identity.servers.find(({ state, token }) => state === 'current' && token)?.token;
   }
 
-  factOf(host: string): Fact<ServerIdentity> | undefined {
+  factOf(host: string): AnyFact<ServerIdentity> | undefined {
     return this.options.facts.get(host);
   }
 

@@ -2,22 +2,29 @@ import { type Content, contentOf } from '../../ansible/facts/file.ts';
 import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
 import type { Secret } from '../../core/secret.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
-import type { Run } from '../../engine/action.ts';
+import type { Request, Run } from '../../engine/action.ts';
 import { askEach, askStable, type Queries } from '../../engine/fact.ts';
 import { change, type HostView, type Plan, refuseWith, unchanged, unchangedBut } from '../../engine/step.ts';
-import { type AgentToken, agentTokens, type TokensByServer, tokenMetadata } from '../facts/agent-tokens.ts';
+import { apiPath } from '../../kubernetes/api-object.ts';
+import { create, deletion } from '../../kubernetes/api-write.ts';
+import {
+  type AgentToken,
+  agentTokens,
+  type TokensByServer,
+  tokenMetadata,
+  tokenPath,
+} from '../facts/agent-tokens.ts';
 import type { Installation } from '../facts/installation.ts';
 import { kubeletCertificatePath, type NodeIdentity } from '../facts/node-identity.ts';
 import type { StartState } from '../facts/start.ts';
 import { type BootstrapToken, ownTokenIn } from '../rules/bootstrap-token.ts';
 import { nodeRejected } from '../rules/log-causes.ts';
-import { configPath, kubectl, unitName } from '../rules/paths.ts';
+import { configPath, unitName } from '../rules/paths.ts';
 import { answeringServer } from './cluster-nodes.ts';
 import { agentTokenShared, tokensNotListed } from './error-codes.ts';
 import { tokenFile } from './facts/token-file.ts';
 import { k3sStep } from './k3s-step.ts';
 import { type K3sNodeView, k3sNode, observedNodeName } from './node.ts';
-import { deleteTokens } from './node-removal.ts';
 import { isNodeMissing, type ObservedNodes } from './own-node.ts';
 import { askIdentity, askInstallation } from './queries.ts';
 import { stopAction } from './stop-action.ts';
@@ -44,7 +51,8 @@ export function askAdmission(node: K3sNodeView): Queries<AdmissionFacts> {
   };
 }
 
-const requestDeadlineMs = 120_000;
+/** The server may be busy with all the agents that join. */
+const createDeadlineMs = 120_000;
 
 const args = argumentsOf([], {
   required: flag('Whether the step fails if no server lists the tokens. Default: false.'),
@@ -84,7 +92,7 @@ export const k3sAgentTokenStep = k3sStep<typeof args, AdmissionFacts>({
 });
 
 interface Admission {
-  readonly actions: readonly Run[];
+  readonly actions: readonly (Request | Run)[];
   /** Whether a start that is in progress has been refused. Its log would end a wait for it. */
   readonly isRefused: boolean;
   readonly after: Partial<AdmissionFacts>;
@@ -132,7 +140,7 @@ function heldToken(
 }
 
 interface TokenWork extends Pick<AdmissionFacts, 'tokens'> {
-  readonly actions: readonly Run[];
+  readonly actions: readonly Request[];
   /** The host whose token this one has, as on a cloned disk. */
   readonly sharedWith?: string;
 }
@@ -164,19 +172,18 @@ function tokenWork(
   };
 }
 
-function deleteEarlierTokens(tokens: readonly AgentToken[], node: string, server: string): Run {
+function deleteEarlierTokens(tokens: readonly AgentToken[], node: string, server: string): Request {
   return {
-    kind: 'run',
+    kind: 'request',
     what: `delete the earlier bootstrap token of ${node}`,
     host: server,
     danger: 'none',
-    deadlineMs: requestDeadlineMs,
-    script: deleteTokens(tokens),
+    writes: [tokens.map((token) => deletion(tokenPath(token)))],
   };
 }
 
 /** The Secret of `k3s token create --ttl 0 --usages authentication`, which would have the token in its command line. */
-function createToken(token: BootstrapToken & AgentToken, server: string): Run {
+function createToken(token: BootstrapToken & AgentToken, server: string): Request {
   const secret = {
     apiVersion: 'v1',
     kind: 'Secret',
@@ -185,20 +192,22 @@ function createToken(token: BootstrapToken & AgentToken, server: string): Run {
     stringData: {
       description: `fleet: the agent ${token.node}`,
       'token-id': token.id,
-      'token-secret': token.secret.reveal(),
+      'token-secret': token.secret,
       'usage-bootstrap-authentication': 'true',
       'auth-extra-groups': 'system:bootstrappers:k3s:default-node-token',
     },
   };
   return {
-    kind: 'run',
+    kind: 'request',
     what: `create the bootstrap token of ${token.node}`,
     host: server,
-    danger: 'none',
-    deadlineMs: requestDeadlineMs,
-    // The output is the Secret.
-    script: sh`said=$(printf '%s' ${JSON.stringify(secret)} | ${kubectl} create --raw /api/v1/namespaces/kube-system/secrets -f - 2>&1 > /dev/null) ||
-  case $said in *'(AlreadyExists)'*) ;; *) printf '%s\\n' "$said" >&2; exit 1 ;; esac`,
+    writes: [
+      {
+        ...create(apiPath('v1', 'secrets', { namespace: 'kube-system' }), secret),
+        tolerates: [409],
+        deadlineMs: createDeadlineMs,
+      },
+    ],
   };
 }
 

@@ -1,19 +1,32 @@
+import { awakeMs } from '../../core/awake-clock.ts';
 import { sh } from '../../core/shell.ts';
-import { scaled } from '../../core/timeout-factor.ts';
-import type { Action } from '../../engine/action.ts';
+import { type Action, waitUntil } from '../../engine/action.ts';
+import { combined } from '../../engine/combined-facts.ts';
+import type { Fact } from '../../engine/fact.ts';
 import type { HostView } from '../../engine/step.ts';
-import type { K3sNode } from '../facts/nodes.ts';
-import { kubeletKubeconfig } from '../facts/nodes.ts';
+import { apiPath } from '../../kubernetes/api-object.ts';
+import { type ApiWrites, mergePatch } from '../../kubernetes/api-write.ts';
+import { wholeNode } from '../facts/node-objects.ts';
+import { type K3sNode, kubeletKubeconfig, type NodeObject } from '../facts/nodes.ts';
 import type { ServerData } from '../facts/server-data.ts';
-import { kubectl } from '../rules/paths.ts';
 import { writtenNetworkOf } from './addresses.ts';
 import { k3sNode } from './node.ts';
 import { k3sSetting } from './written-settings.ts';
 
 /** A start takes less. After that, the wait for the start explains the failure. */
-const patienceS = 120;
+const patienceMs = 120_000;
 
-const template = String.raw`jsonpath={.metadata.annotations.k3s\.io/internal-ip}|{.status.addresses[?(@.type=="InternalIP")].address}`;
+/** k3s may have decided to exit before the change. It has outlived the change if its API still answers after this time. */
+const survivalMs = 2000;
+
+/** `undefined` if the host cannot tell. */
+const hostAddresses: Fact<readonly string[] | undefined> = {
+  key: 'k3s:host-addresses',
+  sh: sh`ip -o addr show`,
+  parse: ({ stdout, code }) =>
+    code === 0 ? [...stdout.matchAll(/ inet6? ([^\s/]+)/g)].map(([, address = '']) => address) : undefined,
+  volatile: true,
+};
 
 /** Whether its Node may have a former address of the host. A server with etcd does not start at all after a move. */
 export function mayHaveMoved(host: HostView, own: K3sNode | undefined, { datastore }: ServerData): boolean {
@@ -32,32 +45,53 @@ export function mayHaveMoved(host: HostView, own: K3sNode | undefined, { datasto
 export function followAddress(host: HostView, name: string): readonly Action[] {
   const node = k3sNode(host);
   if (k3sSetting(node, 'disable-agent') === 'true') return [];
-  const path = `/api/v1/nodes/${name}`;
+  const kubeconfig = kubeletKubeconfig(node.settings.k3sServerLocation);
+  let writtenAtMs = -Infinity;
   return [
-    {
-      kind: 'run',
-      what: `give the Node ${name} the present address of its host`,
-      danger: 'none',
-      deadlineMs: 2 * patienceS * 1000,
-      script: sh`own=$(ip -o addr show) || exit 0
-as_kubelet() { ${kubectl} --kubeconfig ${kubeletKubeconfig(node.settings.k3sServerLocation)} --request-timeout=${scaled(5)}s "$@" 2> /dev/null; }
-are_own() { for address in $1; do case $own in *" $address"[/\\ ]*) ;; *) return 1 ;; esac; done; }
-end=$(($(date +%s) + ${scaled(patienceS)}))
-while [ "$(date +%s)" -lt "$end" ]; do
-  if found=$(as_kubelet get node ${name} -o ${template}); then
-    if are_own "\${found#*|}"; then exit 0; fi
-    new=$(echo "\${found%|*}" | tr , ' ')
-    # Without the annotation, another cloud controller owns the addresses.
-    [ -n "$new" ] || exit 0
-    if are_own "$new"; then
-      list=$(for address in $new; do printf '{"type":"InternalIP","address":"%s"},' "$address"; done)
-      # kubectl patch would read the subresource, which a kubelet may not. The next turn shows that k3s has outlived the change.
-      as_kubelet get --raw ${path} | sed 's/{"type":"InternalIP","address":"[^"]*"},//g; s/"addresses":\\[/&'"$list/" |
-        as_kubelet replace --raw ${path}/status --validate=false -f - > /dev/null && sleep 2
-    fi
-  fi
-  sleep 0.5 2> /dev/null || sleep 1
-done`,
-    },
+    waitUntil({
+      what: `the Node ${name} to have the present address of its host`,
+      does: `give the Node ${name} the present address of its host`,
+      fact: combined(true, { own: hostAddresses, found: wholeNode(name, kubeconfig) }),
+      holds: ({ own, found }) => {
+        if (own === undefined) return true;
+        if ('unavailable' in found) return `the API does not answer: ${found.unavailable}`;
+        if (found.node === undefined) return 'it is not registered';
+        // Without the annotation, another cloud controller owns the addresses.
+        if (announcedIn(found.node).length === 0) return true;
+        if (!hasOnly(own, found.node)) return 'it has a former one';
+        return awakeMs() - writtenAtMs >= survivalMs || 'k3s may still exit';
+      },
+      retry: ({ own = [], found }) =>
+        'node' in found && found.node ? copyAddresses(own, found.node) : undefined,
+      written: () => {
+        writtenAtMs = awakeMs();
+      },
+      everyMs: 300,
+      deadlineMs: patienceMs,
+      isOptional: true,
+    }),
   ];
+}
+
+function announcedIn({ metadata }: NodeObject): readonly string[] {
+  return (metadata.annotations?.['k3s.io/internal-ip'] ?? '').split(',').filter((address) => address !== '');
+}
+
+function hasOnly(own: readonly string[], { status }: NodeObject): boolean {
+  return (status?.addresses ?? []).every(
+    ({ type, address = '' }) => type !== 'InternalIP' || own.includes(address),
+  );
+}
+
+/** Nothing until k3s has announced its new addresses. */
+function copyAddresses(own: readonly string[], node: NodeObject): ApiWrites | undefined {
+  const announced = announcedIn(node);
+  if (hasOnly(own, node) || !announced.every((address) => own.includes(address))) return undefined;
+  const { name, resourceVersion } = node.metadata;
+  const addresses = [
+    ...announced.map((address) => ({ type: 'InternalIP', address })),
+    ...(node.status?.addresses ?? []).filter(({ type }) => type !== 'InternalIP'),
+  ];
+  const path = apiPath('v1', 'nodes', { name, subresource: 'status' });
+  return [mergePatch(path, { metadata: { resourceVersion }, status: { addresses } })];
 }

@@ -1,4 +1,4 @@
-import { lines, type ShellScript, sh } from '../../core/shell.ts';
+import type { Action, Request } from '../../engine/action.ts';
 import { dangerSubject } from '../../engine/danger.ts';
 import { impactCheck } from '../../engine/impact.ts';
 import {
@@ -10,9 +10,16 @@ import {
   unchanged,
   unchangedBut,
 } from '../../engine/step.ts';
-import { type K3sNode, type LabelsAndTaints, marksAnnotation } from '../facts/nodes.ts';
-import { type NodeMarks, taintIdentity, taintText } from '../rules/node-marks.ts';
-import { kubectl } from '../rules/paths.ts';
+import { mergePatch } from '../../kubernetes/api-write.ts';
+import { wholeNode } from '../facts/node-objects.ts';
+import {
+  type K3sNode,
+  type LabelsAndTaints,
+  marksAnnotation,
+  type NodeObject,
+  nodePath,
+} from '../facts/nodes.ts';
+import { type NodeMarks, type Taint, taintIdentity, taintText } from '../rules/node-marks.ts';
 import { withNode } from './cluster-nodes.ts';
 import { labelsNeedServer } from './error-codes.ts';
 import { k3sNode } from './node.ts';
@@ -20,6 +27,7 @@ import { whyNotOwnNode } from './node-owner.ts';
 import { nodeStep } from './node-step.ts';
 import { type ObservedNodes, ownNode } from './own-node.ts';
 import { askNodes } from './queries.ts';
+import { writeUntil } from './wait-obstacles.ts';
 
 const none: LabelsAndTaints = { labels: {}, taints: [], byFleet: { labels: [], taints: [] } };
 
@@ -60,23 +68,18 @@ export const k3sNodeLabelsStep = nodeStep<ObservedNodes>({
     const diff = diffOf(name, own.marks ?? none, work);
     return change(
       `${name} ${becauseOf(work)}`,
-      [
-        {
-          kind: 'run',
-          what: `mark ${name}: ${shown(work)}`,
-          subject: dangerSubject(
-            'labels-and-taints',
-            name,
-            'labels',
-            ...labelArguments(work),
-            'taints',
-            ...work.taints,
-          ),
-          host: server === host.name ? undefined : server,
-          deadlineMs: 60_000,
-          script: scriptFor(name, work),
-        },
-      ],
+      markActions(name, work, {
+        what: `mark ${name}: ${shown(work)}`,
+        subject: dangerSubject(
+          'labels-and-taints',
+          name,
+          'labels',
+          ...labelArguments(work),
+          'taints',
+          ...taintArguments(work),
+        ),
+        host: server === host.name ? undefined : server,
+      }),
       {
         does: isOnlyRecord(work) ? ['record the labels and taints as managed'] : undefined,
         diff,
@@ -99,8 +102,9 @@ function withoutServer(name: string, work: Work): Unchanged {
 /** The changes to a node, and its labels and taints afterwards. */
 interface Work {
   readonly labels: Readonly<Record<string, string | null>>;
-  /** In the syntax of `kubectl taint`: a minus at the end removes one. */
-  readonly taints: readonly string[];
+  readonly taints: readonly Taint[];
+  /** Each by its `taintIdentity`. */
+  readonly staleTaints: readonly string[];
   readonly outcome: LabelsAndTaints;
   /** The annotation during the update: it still lists the taints that are being removed. */
   readonly meanwhile: LabelsAndTaints['byFleet'];
@@ -122,14 +126,13 @@ function workFor(found: LabelsAndTaints, desired: NodeMarks): Work | undefined {
     ...Object.fromEntries(stale.labels.map((key) => [key, null])),
     ...Object.fromEntries(missing.labels),
   };
-  const taints = [...missing.taints.map(taintText), ...stale.taints.map((taint) => `${taint}-`)];
   const isRecorded = annotationText(byFleet) === annotationText(found.byFleet);
-  if (Object.keys(labels).length === 0 && taints.length === 0 && isRecorded) return undefined;
+  const changes = { labels, taints: missing.taints, staleTaints: stale.taints };
+  if (isOnlyRecord(changes) && isRecorded) return undefined;
   for (const taint of stale.taints) foundTaints.delete(taint);
   const kept = Object.entries(found.labels).filter(([key]) => !stale.labels.includes(key));
   return {
-    labels,
-    taints,
+    ...changes,
     outcome: {
       labels: { ...Object.fromEntries(kept), ...desired.labels },
       taints: [...new Map([...foundTaints, ...desiredTaints]).values()],
@@ -140,8 +143,8 @@ function workFor(found: LabelsAndTaints, desired: NodeMarks): Work | undefined {
 }
 
 /** Only the annotation changes. */
-function isOnlyRecord({ labels, taints }: Work): boolean {
-  return Object.keys(labels).length + taints.length === 0;
+function isOnlyRecord({ labels, taints, staleTaints }: Omit<Work, 'outcome' | 'meanwhile'>): boolean {
+  return Object.keys(labels).length + taints.length + staleTaints.length === 0;
 }
 
 function becauseOf(work: Work): string {
@@ -155,30 +158,68 @@ function labelArguments({ labels }: Work): readonly string[] {
   return Object.entries(labels).map(([key, value]) => (value === null ? `${key}-` : `${key}=${value}`));
 }
 
+/** In the syntax of `kubectl taint`. */
+function taintArguments({ taints, staleTaints }: Work): readonly string[] {
+  return [...taints.map(taintText), ...staleTaints.map((taint) => `${taint}-`)];
+}
+
 function shown(work: Work): string {
-  return [...labelArguments(work), ...work.taints].join(', ') || 'record what is there';
+  return [...labelArguments(work), ...taintArguments(work)].join(', ') || 'record what is there';
 }
 
 /**
  * The annotation is written together with the labels and before the taints, so that an interrupted run leaves nothing
  * unrecorded.
  */
-export function scriptFor(name: string, { labels, taints, meanwhile, outcome }: Work): ShellScript {
-  const patchNode = (what: LabelsAndTaints['byFleet'], set: Work['labels']): ShellScript => {
-    const text = annotationText(what);
-    const patch = {
-      metadata: { labels: set, annotations: { [marksAnnotation]: text === '' ? null : text } },
-    };
-    return sh`${kubectl} patch node ${name} --type=merge -p ${JSON.stringify(patch)} > /dev/null`;
+export function markActions(
+  name: string,
+  work: Work,
+  described: Pick<Request, 'what' | 'subject' | 'host'>,
+): readonly [Action, ...Action[]] {
+  const metadata = { labels: work.labels, annotations: annotationsOf(work.meanwhile) };
+  const request: Request = {
+    kind: 'request',
+    ...described,
+    writes: [mergePatch(nodePath(name), { metadata })],
   };
-  return lines(
-    sh`set -e`,
-    patchNode(meanwhile, labels),
-    ...(taints.length === 0 ? [] : [sh`${kubectl} taint node ${name} ${taints} --overwrite > /dev/null`]),
-    ...(annotationText(meanwhile) === annotationText(outcome.byFleet)
-      ? []
-      : [patchNode(outcome.byFleet, {})]),
-  );
+  return taintArguments(work).length === 0 ? [request] : [request, setTaints(name, work, described.host)];
+}
+
+/** A patch replaces the whole list, so it needs the version of the Node. That of a new Node changes too often to plan again each time. */
+function setTaints(name: string, { taints, staleTaints, outcome }: Work, host: string | undefined): Action {
+  const replaced = [...staleTaints, ...taints.map(taintIdentity)];
+  const isReplaced = (taint: Taint): boolean => replaced.includes(taintIdentity(taint));
+  // With the fields that fleet does not know, such as `timeAdded`.
+  const taintsOf = ({ spec }: NodeObject): readonly Taint[] =>
+    (spec?.taints ?? []).map((taint) => ({ key: '', value: '', effect: '', ...taint }));
+  const textOf = (some: readonly Taint[]): string => some.map(taintText).sort().join();
+  const isDone = (node: NodeObject): boolean =>
+    textOf(taintsOf(node).filter(isReplaced)) === textOf(taints) &&
+    (node.metadata.annotations?.[marksAnnotation] ?? '') === annotationText(outcome.byFleet);
+  return writeUntil({
+    what: `${name} to have its taints`,
+    fact: wholeNode(name),
+    host,
+    holds: (now) => {
+      if ('unavailable' in now) return `the API does not answer: ${now.unavailable}`;
+      return now.node === undefined ? 'it has no Node' : isDone(now.node) || 'they differ';
+    },
+    retry: (now) => {
+      if ('unavailable' in now || now.node === undefined) return undefined;
+      const { resourceVersion } = now.node.metadata;
+      const patch = {
+        metadata: { resourceVersion, annotations: annotationsOf(outcome.byFleet) },
+        spec: { taints: [...taints, ...taintsOf(now.node).filter((taint) => !isReplaced(taint))] },
+      };
+      return [mergePatch(nodePath(name), patch)];
+    },
+    deadlineMs: 60_000,
+    isPreparation: true,
+  });
+}
+
+function annotationsOf(byFleet: LabelsAndTaints['byFleet']): object {
+  return { [marksAnnotation]: annotationText(byFleet) || null };
 }
 
 /** Empty if there is nothing to record: then the annotation is removed. */

@@ -1,13 +1,12 @@
-import { type ShellScript, sh } from '../../core/shell.ts';
-import { type Action, changedMeanwhile } from '../../engine/action.ts';
+import type { Action, Request, Wait } from '../../engine/action.ts';
 import { dangerSubject } from '../../engine/danger.ts';
-import { type AgentToken, tokenSecretName, tokensOfNode } from '../facts/agent-tokens.ts';
-import { onlyField, stringAt } from '../facts/kubectl-get.ts';
-import { type K3sNodes, k3sNodes, nodeNamed, type ObservedObject } from '../facts/nodes.ts';
+import { deletion } from '../../kubernetes/api-write.ts';
+import { type AgentToken, tokenPath, tokensOfNode } from '../facts/agent-tokens.ts';
+import { type NodePassword, nodePasswords } from '../facts/node-objects.ts';
+import { type K3sNodes, k3sNodes, nodeNamed, nodePath, type ObservedObject } from '../facts/nodes.ts';
 import { noteRemoval } from '../facts/removed-nodes.ts';
-import { kubectl } from '../rules/paths.ts';
 import type { ServerAnswer } from './cluster-nodes.ts';
-import { waitOnApi } from './wait-obstacles.ts';
+import { waitOnApi, writeUntil } from './wait-obstacles.ts';
 
 const removalDeadlineMs = 180_000;
 
@@ -23,70 +22,111 @@ export function deleteNode(
   server: string,
   observed: Partial<ObservedObject> = {},
 ): readonly [Action, ...Action[]] {
-  const secret = `${name}.node-password.k3s`;
+  const onServer = { host: server, deadlineMs: removalDeadlineMs };
+  // The password is read before the Node is deleted: a later one belongs to a machine that joins.
+  let former: readonly NodePassword[] | undefined;
   return [
+    waitOnApi({
+      ...onServer,
+      what: `the API to list the node password of ${name}`,
+      fact: nodePasswords(name),
+      holds: (now) => {
+        if ('unavailable' in now) return `the API does not answer: ${now.unavailable}`;
+        former = now.passwords;
+        return true;
+      },
+      isPreparation: true,
+    }),
     {
-      kind: 'run',
+      kind: 'request',
       what: `delete the node ${name} and its node password`,
       plural: `delete the nodes ${name} and their node passwords`,
       subject: dangerSubject('node-and-password', name),
       host: server,
-      deadlineMs: removalDeadlineMs,
-      checksFirst: true,
-      // k3s deletes the password together with the Node. This removes one whose Node was deleted earlier.
-      script: sh`delete() {
-  said=$(printf '{"apiVersion":"v1","kind":"DeleteOptions","preconditions":%s}' "$2" | ${kubectl} delete --raw "$1" -f - 2>&1) && return
-  case $said in
-    *'(NotFound)'*) ;;
-    *'(Conflict)'*) printf '%s\\n' "$said" >&2; exit ${changedMeanwhile} ;;
-    *) printf '%s\\n' "$said" >&2; exit 1 ;;
-  esac
-}
-password=$(${kubectl} get secret ${secret} -n kube-system --ignore-not-found ${onlyField(stringAt('.metadata.uid'))}) || exit 1
-${deleteSecrets} -l ${tokensOfNode(name)} > /dev/null || exit 1
-delete ${`/api/v1/nodes/${name}`} ${preconditions(observed)}
-${noteRemoval(name, observed.createdAtS)}
-[ -z "$password" ] || delete ${`/api/v1/namespaces/kube-system/secrets/${secret}`} '{"uid":"'"$password"'"}'`,
+      writes: [
+        deletion(tokensOfNode(name)),
+        deletion(nodePath(name), { uid: observed.uid, resourceVersion: observed.version }),
+      ].map((write) => ({ ...write, deadlineMs: removalDeadlineMs })),
     },
+    recordRemoval(name, server, observed.createdAtS),
+    // k3s deletes the password together with the Node. This removes one whose Node was deleted earlier.
+    { ...deletePasswords(name, () => former ?? []), ...onServer, isPreparation: true },
     waitOnApi({
+      ...onServer,
       what: `the cluster to remove ${name}`,
       fact: k3sNodes,
-      host: server,
       holds: (now) => isNodeGone(now, name, observed),
-      deadlineMs: removalDeadlineMs,
     }),
   ];
 }
 
-const deleteSecrets = sh`${kubectl} delete secret -n kube-system --ignore-not-found --wait=false`;
-
-export function deleteTokens(tokens: readonly AgentToken[]): ShellScript {
-  return sh`${deleteSecrets} ${tokens.map(({ id }) => tokenSecretName(id))}`;
+/**
+ * A password that k3s stores meanwhile has another uid, and stays.
+ * @param node `undefined` for all
+ * @param known default: those of the first reading
+ */
+export function deletePasswords(node: string | undefined, known?: () => readonly NodePassword[]): Wait {
+  let uids: ReadonlySet<string> | undefined;
+  const leftOf = (passwords: readonly NodePassword[]): readonly NodePassword[] => {
+    uids ??= new Set((known?.() ?? passwords).map(({ uid }) => uid));
+    return passwords.filter(({ uid }) => uids?.has(uid));
+  };
+  return writeUntil({
+    what: `the deletion of the node ${node === undefined ? 'passwords' : `password of ${node}`}`,
+    fact: nodePasswords(node),
+    holds: (now) =>
+      'unavailable' in now
+        ? `the API does not answer: ${now.unavailable}`
+        : leftOf(now.passwords).length === 0 || 'a Secret still exists',
+    retry: (now) =>
+      'unavailable' in now
+        ? undefined
+        : [
+            leftOf(now.passwords).map(({ path, uid }) => ({
+              ...deletion(path, { uid }),
+              tolerates: [404, 409],
+            })),
+          ],
+    deadlineMs: removalDeadlineMs,
+  });
 }
 
-/** For an agent whose Node was deleted without fleet. */
-export function deleteLeftToken(token: AgentToken, server: string): Action {
-  const name = token.node;
+function recordRemoval(name: string, server: string, createdAtS?: number): Action {
   return {
     kind: 'run',
-    what: `delete the bootstrap token of ${name}`,
-    plural: `delete the bootstrap tokens of ${name}`,
-    subject: dangerSubject('bootstrap-token', name),
+    what: `record the removal of ${name}`,
     host: server,
-    deadlineMs: removalDeadlineMs,
-    script: sh`${deleteTokens([token])} || exit 1
-${noteRemoval(name)}`,
+    danger: 'none',
+    isPreparation: true,
+    script: noteRemoval(name, createdAtS),
   };
+}
+
+export function deleteToken(token: AgentToken, server: string): Request {
+  return {
+    kind: 'request',
+    what: `delete the bootstrap token of ${token.node}`,
+    host: server,
+    writes: [deletion(tokenPath(token))],
+  };
+}
+
+/** For an agent whose Node was deleted without fleet. The record comes first, because only the token makes another run repeat it. */
+export function deleteLeftToken(token: AgentToken, server: string): readonly Action[] {
+  return [
+    recordRemoval(token.node, server),
+    {
+      ...deleteToken(token, server),
+      plural: `delete the bootstrap tokens of ${token.node}`,
+      subject: dangerSubject('bootstrap-token', token.node),
+    },
+  ];
 }
 
 /** The uid precondition for `deleteNode`. Updates to the Node since then are allowed. */
 export function sameNode(name: string, { nodes }: Pick<ServerAnswer, 'nodes'>): Partial<ObservedObject> {
   const { uid, createdAtS } = nodes.find((node) => node.name === name)?.object ?? {};
   return { uid, createdAtS };
-}
-
-function preconditions({ uid, version }: Partial<ObservedObject>): string {
-  return JSON.stringify({ uid, resourceVersion: version });
 }
 
 /** A k3s that keeps trying to join can register a new Node between two polls. */

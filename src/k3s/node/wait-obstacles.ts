@@ -2,6 +2,8 @@ import { awakeMs } from '../../core/awake-clock.ts';
 import type { DeclaredProblem } from '../../core/declare-error.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import { type Wait, waitUntil } from '../../engine/action.ts';
+import type { ApiFailure } from '../../kubernetes/api-failure.ts';
+import { hasFailed } from '../../kubernetes/api-write.ts';
 import { certificateRejected, nothingStartsK3s } from '../facts/error-codes.ts';
 import type { StartState } from '../facts/start.ts';
 
@@ -33,14 +35,33 @@ export function waitUnlessBlocked<Value>({
   });
 }
 
-/** A wait for a result of kubectl, which has its error in `unavailable`. */
+/** A wait for a fact of the API, which has its error in `unavailable`. */
 export function waitOnApi<Value extends object>(wait: WaitFor<Value>): Wait {
   return waitUnlessBlocked({ ...wait, obstacle: rejectionIn });
 }
 
-/** The errors of kubectl for HTTP status 401, and for a certificate that has expired. One that is not yet valid may become so. */
+/** Statuses that no repetition changes. */
+const finalRefusals: readonly (number | undefined)[] = [400, 403, 422];
+
+/** A wait whose `retry` writes until the condition is met, each time with the preconditions of the last reading. */
+export function writeUntil<Value extends object>(wait: Omit<WaitFor<Value>, 'written' | 'hopeless'>): Wait {
+  let failure: ApiFailure | undefined;
+  return waitOnApi({
+    ...wait,
+    written: (results) => {
+      failure = results.find(hasFailed)?.failure;
+    },
+    holds: (now) => {
+      const verdict = wait.holds(now);
+      return verdict === true || failure === undefined ? verdict : `${verdict}: ${failure.message}`;
+    },
+    hopeless: () => (finalRefusals.includes(failure?.status) ? failure?.message : undefined),
+  });
+}
+
+/** HTTP status 401 in the words of the API and of kubectl, and a certificate that has expired. One that is not yet valid may become so. */
 const rejected =
-  /must be logged in|asked for the client to provide credentials|tls: expired certificate|x509: .* is after /;
+  /\bUnauthorized\b|asked for the client to provide credentials|alert certificate expired|x509: .* is after /;
 
 export function rejectionIn(result: object): Obstacle | undefined {
   const output = 'unavailable' in result ? String(result.unavailable) : '';

@@ -1,15 +1,15 @@
-import { lines, sh } from '../../core/shell.ts';
 import { count } from '../../core/wording.ts';
-import type { Run } from '../../engine/action.ts';
+import type { Request } from '../../engine/action.ts';
 import { dangerSubject } from '../../engine/danger.ts';
 import { askEach, askStable } from '../../engine/fact.ts';
 import { change, refuseWith, unchanged } from '../../engine/step.ts';
+import { apiPath } from '../../kubernetes/api-object.ts';
+import { type ApiWrite, deletion } from '../../kubernetes/api-write.ts';
 import { type PinnedVolume, pinnedVolumes } from '../facts/pinned-volumes.ts';
 import { k3sTraces } from '../facts/traces.ts';
 import { inputOf } from '../inventory/operation-inputs.ts';
 import { placesOf } from '../node/k3s-places.ts';
 import { nodeStep } from '../node/node-step.ts';
-import { kubectl } from '../rules/paths.ts';
 import { noRemainingServerAnswers } from './error-codes.ts';
 import { volumeNameOf } from './local-volumes.ts';
 
@@ -48,24 +48,23 @@ export const k3sClaimsAbsentStep = nodeStep({
  * A released volume names a claim that may exist again, with another volume. Nothing is awaited: a claim outlasts the pods of the deleted
  * Node, and the provisioner cannot clean up there.
  */
-function deleteClaims(volumes: readonly PinnedVolume[], server: string): Run {
-  const names = volumes.map(({ name }) => name);
-  const remove = sh`${kubectl} delete --ignore-not-found --wait=false`;
-  const claims = volumes.flatMap(({ claim, isReleased }) =>
-    claim === '' || isReleased ? [] : [claim.split('/')],
-  );
+function deleteClaims(volumes: readonly PinnedVolume[], server: string): Request {
+  const claims = volumes.flatMap(({ claim, claimUid, isReleased }): ApiWrite | [] => {
+    if (claim === '' || isReleased) return [];
+    const [namespace, name] = claim.split('/');
+    const path = apiPath('v1', 'persistentvolumeclaims', { namespace, name: name ?? '' });
+    // With another uid it is not the claim of this volume.
+    return { ...deletion(path, { uid: claimUid }), tolerates: [404, 409] };
+  });
   return {
-    kind: 'run',
+    kind: 'request',
     what: 'delete the claims and PersistentVolumes of that data: a StatefulSet then gets an empty volume',
     subject: dangerSubject('claims'),
-    deletesData: names.map((name) => `the PersistentVolume ${name}`),
+    deletesData: volumes.map(({ name }) => `the PersistentVolume ${name}`),
     host: server,
-    script: lines(
-      sh`set -e`,
-      ...claims.map(
-        ([namespace = '', name = '']) => sh`${remove} persistentvolumeclaim -n ${namespace} ${name}`,
-      ),
-      sh`${remove} persistentvolume ${names}`,
-    ),
+    writes: [
+      claims,
+      volumes.map(({ name, uid }) => deletion(apiPath('v1', 'persistentvolumes', { name }), { uid })),
+    ],
   };
 }

@@ -3,14 +3,14 @@ import type { Action } from '../../engine/action.ts';
 import { dangerSubject } from '../../engine/danger.ts';
 import { askEach, type Fact } from '../../engine/fact.ts';
 import { change, unchanged } from '../../engine/step.ts';
-import { parseJson } from '../facts/kubectl-get.ts';
+import { parseJson } from '../../kubernetes/api-object.ts';
 import type { K3sNode, LabelsAndTaints } from '../facts/nodes.ts';
-import { scriptFor } from '../node/node-labels.ts';
+import { markActions } from '../node/node-labels.ts';
 import { whyNotOwnNode } from '../node/node-owner.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { ownNode } from '../node/own-node.ts';
 import { askNodes } from '../node/queries.ts';
-import { taintIdentity, taintText } from '../rules/node-marks.ts';
+import { taintIdentity } from '../rules/node-marks.ts';
 import { fleetFolder } from '../rules/paths.ts';
 
 /** A change of role replaces the Node. Its pods can return to their volumes only if the new Node has the labels that they select. */
@@ -96,22 +96,22 @@ export const k3sFormerLabelsStep = nodeStep({
     const { labels = {}, taints = [] } = own.marks ?? {};
     const missing = {
       labels: Object.fromEntries(Object.entries(former.labels).filter(([key]) => !(key in labels))),
-      taints: former.taints
-        .filter((taint) => !taints.some((one) => taintIdentity(one) === taintIdentity(taint)))
-        .map(taintText),
+      taints: former.taints.filter(
+        (taint) => !taints.some((one) => taintIdentity(one) === taintIdentity(taint)),
+      ),
     };
     return change(
       `${name} has changed its role`,
       [
-        {
-          kind: 'run',
-          what: `give ${name} its former labels and taints`,
-          subject: dangerSubject('former-labels', name),
-          danger: 'none',
-          host: server === host.name ? undefined : server,
-          deadlineMs: 60_000,
-          script: scriptFor(name, { ...missing, outcome: former, meanwhile: former.byFleet }),
-        },
+        ...markActions(
+          name,
+          { ...missing, staleTaints: [], outcome: former, meanwhile: former.byFleet },
+          {
+            what: `give ${name} its former labels and taints`,
+            subject: dangerSubject('former-labels', name),
+            host: server === host.name ? undefined : server,
+          },
+        ),
         ...holders.map(
           ([holder]): Action => ({
             kind: 'run',

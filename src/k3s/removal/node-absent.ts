@@ -93,7 +93,7 @@ export const k3sNodeAbsentStep = k3sStep<typeof args, Observed>({
     // Also by its inventory name, because the host may report another Node name than it has joined with.
     const leftTokens = (tokens ?? [])
       .filter((token) => (token.node === name ? registered === undefined : isOwn && token.host === host.name))
-      .map((token) => deleteLeftToken(token, answering.server));
+      .flatMap((token) => deleteLeftToken(token, answering.server));
     if (registered === undefined) {
       if (tokens === undefined && node.role === 'agent') return refuseWith(tokensNotListed());
       const [first, ...rest] = leftTokens;
@@ -105,7 +105,7 @@ export const k3sNodeAbsentStep = k3sStep<typeof args, Observed>({
     if (foreign !== undefined) return foreign;
     const obstacle = whyNotRemoveNode(answering.nodes, name);
     if (obstacle !== undefined) return refuseWith(obstacle);
-    const [deletion, ...rest] = deleteNode(name, answering.server, sameNode(name, answering));
+    const deletion = deleteNode(name, answering.server, sameNode(name, answering));
     const mayStop = whyNotStop(membersAmong(answering.nodes), [name]) === undefined;
     const stopping = isOwn ? stopActions(host, observed.service, mayStop) : [];
     // The host is unreachable. The API shows a dead node as Ready for 40 s, and a drain would wait for its pods in vain.
@@ -116,11 +116,11 @@ export const k3sNodeAbsentStep = k3sStep<typeof args, Observed>({
       : drainBeforeDeletion(node, name, answering, { leaving, waitsForNothing: !isOwn });
     // Without drain_force a drain stops at such a pod, before anything is lost.
     const isKept = draining.length > 0 && !node.settings.drainForce;
-    const lost = (isKept ? [] : (observed.barePods.get(answering.server) ?? [])).filter(
-      (pod) => pod.node === name,
-    );
-    const [first = deletion, ...others] = [...draining, ...stopping, deletion];
-    return change(removalReason(name, answering.nodes), [first, ...others, ...rest, ...leftTokens], {
+    const bare = isKept ? [] : observed.barePods.get(answering.server);
+    if (bare === undefined) return refuseWith(noRemainingServerAnswers({ unreachable: [] }));
+    const lost = bare.filter((pod) => pod.node === name);
+    const [first = deletion[0], ...rest] = [...draining, ...stopping, ...deletion];
+    return change(removalReason(name, answering.nodes), [first, ...rest, ...leftTokens], {
       ...(lost.length === 0 ? {} : { warning: losesPods(name, lost), dangers: [podsLost(name, lost)] }),
       impact: [
         ...drainImpact(node, name, answering.server, { leaving, drains: isOwn && draining.length > 0 }),

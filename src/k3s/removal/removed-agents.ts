@@ -12,7 +12,7 @@ import { inputOf } from '../inventory/operation-inputs.ts';
 import { answeringServer, type NodesByServer, withoutNode } from '../node/cluster-nodes.ts';
 import { tokensNotListed } from '../node/error-codes.ts';
 import { type K3sNodeView, observedNodeName } from '../node/node.ts';
-import { deleteNode, deleteTokens, sameNode } from '../node/node-removal.ts';
+import { deleteNode, deleteToken, sameNode } from '../node/node-removal.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { inDataFolder } from '../node/queries.ts';
 import { askIdentities } from '../node/record-writes.ts';
@@ -73,15 +73,7 @@ export const k3sRemovedAgentsStep = nodeStep<Observed>({
     const names = [...new Set([...nodes, ...tokens.map((token) => token.node)])];
     const deletions: readonly Action[] = [
       ...nodes.flatMap((name) => deleteNode(name, server, sameNode(name, answering))),
-      ...tokens.map(
-        (token): Action => ({
-          kind: 'run',
-          what: `delete the bootstrap token of ${token.node}`,
-          host: server,
-          deadlineMs: 120_000,
-          script: deleteTokens([token]),
-        }),
-      ),
+      ...tokens.map((token) => deleteToken(token, server)),
     ];
     // The user has approved them with the removal, and no plan can list what a snapshot will bring back.
     const [first, ...rest] = deletions.map(

@@ -115,7 +115,7 @@ function removed(
   let { nodes } = answering;
   let remaining = observed.nodes;
   const isReady = (name: string): boolean => nodes.some((node) => node.name === name && node.ready);
-  const actions: Action[] = leftTokens.map((token) => deleteLeftToken(token, server));
+  const actions: Action[] = leftTokens.flatMap((token) => deleteLeftToken(token, server));
   const impact: ImpactCheck[] = [];
   for (const name of unmanaged.toSorted((a, b) => Number(isReady(a)) - Number(isReady(b)))) {
     const obstacle = whyNotRemoveNode(nodes, name);

@@ -85,9 +85,9 @@ const disks: readonly (readonly [string, Disk, string, RegExp | undefined])[] = 
   ['an address that a flag empties', { args: 'server --server=', env: { ...env, K3S_URL: 'https://a' } }, 'missing none', isMissing],
 ];
 
-it.each(disks)('a server with %s', (_name, disk, expected, refusal) => {
+it.each(disks)('a server with %s', async (_name, disk, expected, refusal) => {
   const { report, guard } = makeDisk(disk);
-  const { state, datastore } = classifyServer(report());
+  const { state, datastore } = classifyServer(await report());
   expect(`${state} ${datastore}`).toBe(expected);
   const { status, stderr } = guard();
   expect([status, stderr]).toEqual(refusal === undefined ? [0, ''] : [78, expect.stringMatching(refusal)]);

@@ -5,7 +5,9 @@ import { dirname, join } from 'node:path';
 import type { ClusterRecord } from '../../../src/k3s/facts/cluster-record.ts';
 import { type ServerIdentity, serverIdentity } from '../../../src/k3s/facts/server-identity.ts';
 import { fleetFolder } from '../../../src/k3s/rules/paths.ts';
+import type { Api } from '../../../src/kubernetes/api-reader.ts';
 import { emptyFolder } from '../../cli/run-fleet.ts';
+import { readFrom } from '../../kubernetes/api-with.ts';
 import { recordedServer, withRecordIn } from '../rules/identities-of.ts';
 
 export interface Disk {
@@ -22,7 +24,7 @@ export interface MadeDisk {
   readonly dataDirectory: string;
   guard(): SpawnSyncReturns<string>;
   /** Of a server that has k3s. */
-  report(): ServerIdentity;
+  report(api?: Api): Promise<ServerIdentity>;
 }
 
 export function makeDisk({ server, record = (text) => text, files, args = 'server', env }: Disk): MadeDisk {
@@ -45,11 +47,15 @@ export function makeDisk({ server, record = (text) => text, files, args = 'serve
   const variables = Object.entries(env ?? {}).map(([name, value = '']) => [name, placed(value)]);
   return {
     dataDirectory,
-    report() {
+    async report(api) {
       const fact = serverIdentity({ k3sServerLocation: dataDirectory, systemdDir: root });
-      const script = withRecordIn(root, fact.sh.text).replaceAll(fleetFolder, root);
-      const stdout = execFileSync('sh', ['-c', script], { encoding: 'utf8' });
-      return { ...fact.parse({ stdout, stderr: '', code: 0 }), isInstalled: true };
+      const identity = await readFrom(api ?? {}, fact, ({ sh }) => {
+        const script = withRecordIn(root, sh.text)
+          .replaceAll(fleetFolder, root)
+          .replace('/etc/init.d/k3s', `${root}/k3s.service`);
+        return { stdout: execFileSync('sh', ['-c', script], { encoding: 'utf8' }) };
+      });
+      return { ...identity, isInstalled: true };
     },
     guard: () =>
       spawnSync('sh', [join(root, 'guard.sh'), `k3s ${placed(args)}`], {

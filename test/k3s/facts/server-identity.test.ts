@@ -1,7 +1,12 @@
+import { createHash } from 'node:crypto';
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { describe, expect, it } from 'vitest';
+import { type AddressInfo, createServer } from 'node:net';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { admission } from '../../../src/k3s/history/operation-table.ts';
 import { identifyCluster } from '../../../src/k3s/planner/cluster-identity.ts';
+import { ApiFailure } from '../../../src/kubernetes/api-failure.ts';
+import { apiWith, type Served } from '../../kubernetes/api-with.ts';
 import { makeDisk } from './server-disks.ts';
 
 const recordText = readFileSync(new URL('cluster-record-1.json', import.meta.url), 'utf8');
@@ -14,35 +19,37 @@ const afterReset = {
 };
 
 /** A server with these files, and no record unless they have one. */
-function observe(files: Readonly<Record<string, string>>) {
+async function observe(files: Readonly<Record<string, string>>) {
   const placed = Object.entries(files).map(([name, text]) => [name.replace(/^server/, 'DATA/server'), text]);
-  const server = makeDisk({ record: () => undefined, files: Object.fromEntries(placed) }).report();
+  const server = await makeDisk({ record: () => undefined, files: Object.fromEntries(placed) }).report();
   return { server, identity: identifyCluster(new Map([['s1', server]])) };
 }
 
 describe('the cluster record', () => {
-  it('opens in format 1', () => {
-    expect(observe({ 'fleet-cluster.json': recordText }).server.record).toEqual(JSON.parse(recordText));
+  it('opens in format 1', async () => {
+    expect((await observe({ 'fleet-cluster.json': recordText })).server.record).toEqual(
+      JSON.parse(recordText),
+    );
   });
 
   it.each(['', '\0\0\0', recordText.slice(0, 99), '[]', '{"format": 1}'])(
     'is damaged as %j, which refuses nothing',
-    (text) => {
-      const { server, identity } = observe({ 'fleet-cluster.json': text, 'server/db/state.db': 'x' });
+    async (text) => {
+      const { server, identity } = await observe({ 'fleet-cluster.json': text, 'server/db/state.db': 'x' });
       expect([server.unreadable, admission('up', identity).refusal]).toEqual(['damaged', undefined]);
     },
   );
 
-  it('of a newer format refuses changes', () => {
-    const { identity } = observe({ 'fleet-cluster.json': '{"format": 2}' });
+  it('of a newer format refuses changes', async () => {
+    const { identity } = await observe({ 'fleet-cluster.json': '{"format": 2}' });
     expect(admission('up', identity).refusal?.code).toBe('CLUSTER_RECORD_FORMAT');
   });
 });
 
-it('reports a reset that k3s has not started on', () => {
+it('reports a reset that k3s has not started on', async () => {
   const etcd = { 'server/db/etcd/member/wal/0.wal': 'x' };
-  expect(observe({ ...etcd, ...afterStart }).server.isJustReset).toBe(false);
-  expect(observe({ ...etcd, ...afterReset }).server.isJustReset).toBe(true);
+  expect((await observe({ ...etcd, ...afterStart })).server.isJustReset).toBe(false);
+  expect((await observe({ ...etcd, ...afterReset })).server.isJustReset).toBe(true);
 });
 
 describe('the markers of earlier releases', () => {
@@ -86,8 +93,47 @@ describe('the markers of earlier releases', () => {
       { 'server/fleet-ca-rotation/loaded': '' },
       { rotation: { of: 'ca', phase: 'loaded', on: 's1' } },
     ],
-  ])('%s', (_case, files, operation) => {
-    const { identity } = observe({ ...files, 'server/db/etcd/member/wal/0.wal': 'x' });
+  ])('%s', async (_case, files, operation) => {
+    const { identity } = await observe({ ...files, 'server/db/etcd/member/wal/0.wal': 'x' });
     expect(identity.shared.operation).toEqual(operation);
+  });
+});
+
+describe('the API of a server', () => {
+  const namespace = '/api/v1/namespaces/kube-system';
+  const served = { [namespace]: '{"metadata":{"uid":"u1"}}', '/db/info': '{"members":[{"name":"m1"},{}]}' };
+  const away = new ApiFailure('apiserver not ready', { status: 503 });
+
+  async function asked(answers: Served, { isListening = true, isRecorded = false } = {}) {
+    const listener = createServer().listen(0, '127.0.0.1');
+    onTestFinished(() => void listener.close());
+    await once(listener, 'listening');
+    const { port } = listener.address() as AddressInfo;
+    if (!isListening) await once(listener.close(), 'close');
+    const record = { cluster: 'u1', ca: createHash('sha256').update('ca').digest('hex'), member: 'm1' };
+    const api = apiWith(answers);
+    const { live, member } = await makeDisk({
+      record: () => (isRecorded ? JSON.stringify(record, undefined, 2) : undefined),
+      files: {
+        'k3s.service': '',
+        'k3s.yaml': `clusters:\n- cluster:\n    server: https://127.0.0.1:${port}\n`,
+        'DATA/server/tls/server-ca.crt': 'ca',
+        'DB/etcd/member/wal/0.wal': 'x',
+        'DB/etcd/name': 'm1',
+      },
+    }).report(api);
+    return { live, member, requests: api.asked.length };
+  }
+
+  it.each<[string, Served, object | undefined]>([
+    ['names the cluster and its members', served, { cluster: 'u1', members: ['m1'] }],
+    ['may name only the cluster', { ...served, '/db/info': away }, { cluster: 'u1', members: [] }],
+    ['may be away, which leaves the report of the disk', { ...served, [namespace]: away }, undefined],
+  ])('%s', async (_case, answers, live) => {
+    expect(await asked(answers)).toEqual({ live, member: 'm1', requests: 2 });
+  });
+
+  it.each([{ isListening: false }, { isRecorded: true }])('is not asked with %j', async (state) => {
+    expect(await asked(served, state)).toEqual({ live: undefined, member: 'm1', requests: 0 });
   });
 });

@@ -9,8 +9,10 @@ import { nodeCertificates } from '../../../src/k3s/facts/certificates.ts';
 import { oldTokens } from '../../../src/k3s/facts/old-tokens.ts';
 import { serverData } from '../../../src/k3s/facts/server-data.ts';
 import { encryptionStatus } from '../../../src/k3s/rotation/facts/encryption.ts';
+import { s3Secret } from '../../../src/k3s/snapshots/facts/s3-secret.ts';
 import { snapshotFolder, storedSnapshots } from '../../../src/k3s/snapshots/facts/snapshots.ts';
 import { emptyFolder } from '../../cli/run-fleet.ts';
+import { readFrom } from '../../kubernetes/api-with.ts';
 
 const now = new Date('2026-11-21T00:30:00Z');
 const answer = (stdout: string) => ({ stdout, stderr: '', code: 0 });
@@ -128,10 +130,21 @@ describe('answers of k3s', () => {
     expect(parse({ ...failed, stdout: 'needs-restart\n' })).toMatchObject({ needsRestart: true });
   });
 
-  it('snapshots in an object store, without those on disks', () => {
-    const told = 'a\tfile:///x/a\t5\t2026-11-21T00:30:00Z\nb\ts3://bucket/b\t7\t2026-11-21T00:30:00Z\n';
-    expect(storedSnapshots.parse(answer(told))).toEqual([
+  it('snapshots in an object store, without those on disks', async () => {
+    const records = Object.entries({ a: 'file:///x/a', b: 's3://bucket/b' }).map(
+      ([snapshotName, location]) => ({
+        spec: { snapshotName, location },
+        status: { size: '7', creationTime: '2026-11-21T00:30:00Z' },
+      }),
+    );
+    expect(await readFrom({ '/apis/k3s.cattle.io/v1/etcdsnapshotfiles': records }, storedSnapshots)).toEqual([
       { name: 'b', location: 's3://bucket/b', sizeBytes: 7, at: now },
     ]);
+  });
+
+  it('the settings of an object store, without empty ones', async () => {
+    const secret = { data: { 'etcd-s3-bucket': btoa('b'), 'etcd-s3-region': '' } };
+    const settings = await readFrom({ '/api/v1/namespaces/kube-system/secrets/s3': secret }, s3Secret('s3'));
+    expect([...settings].map(([key, value]) => [key, value.reveal()])).toEqual([['etcd-s3-bucket', 'b']]);
   });
 });

@@ -1,8 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import { Redactor } from '../../../src/core/secret.ts';
+import { sh } from '../../../src/core/shell.ts';
 import { newRunId } from '../../../src/engine/events/run-id.ts';
 import type { RolloutRun } from '../../../src/engine/waves.ts';
-import { type ServerIdentity, serverIdentity } from '../../../src/k3s/facts/server-identity.ts';
+import type { ServerIdentity } from '../../../src/k3s/facts/server-identity.ts';
 import { HistoryRecorder } from '../../../src/k3s/history/history-recorder.ts';
 import { RecordKeeper } from '../../../src/k3s/history/record-keeper.ts';
 import { recordedServer, restoreOnS1 } from '../rules/identities-of.ts';
@@ -12,7 +13,7 @@ import { Servers } from './servers.ts';
 async function upOn(identity: ServerIdentity) {
   const servers = new Servers();
   const server = { identity, scripts: [] as string[] };
-  const fact = { ...serverIdentity(identity.directories), parse: () => server.identity };
+  const fact = { key: 'k3s:identity', sh: sh`true`, parse: () => server.identity };
   const run: RolloutRun = {
     ...servers.run,
     perform: async (host, actions) => {

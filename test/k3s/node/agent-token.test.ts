@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { noContent } from '../../../src/ansible/facts/file.ts';
-import { Secret } from '../../../src/core/secret.ts';
+import { Secret, secretsIn } from '../../../src/core/secret.ts';
 import {
   type AgentToken,
   agentTokens,
@@ -15,15 +15,16 @@ import { k3sNodeAbsentStep } from '../../../src/k3s/removal/node-absent.ts';
 import { k3sUnmanagedNodesStep } from '../../../src/k3s/removal/unmanaged-nodes.ts';
 import { newOwnToken, ownTokenIn } from '../../../src/k3s/rules/bootstrap-token.ts';
 import { parseVersion } from '../../../src/k3s/rules/version.ts';
+import { readFrom } from '../../kubernetes/api-with.ts';
 import {
   actionsIn,
   clusterToken,
   decided,
   nodesOf,
   password,
-  scriptsIn,
   settled,
   shownOf,
+  writesIn,
 } from '../rules/inventory-of.ts';
 import { agentNode, member, newTokenFacts, plainInstallation, running } from '../rules/seen-of.ts';
 
@@ -113,11 +114,18 @@ describe('the tokens in the cluster', () => {
     tokens: new Map([['s1', listed]]),
   });
 
-  it('have format 1', () => {
-    const stdout = '"fleet.k3s/agent-token":"1 abc123 a1.lab edge%20%221%22"';
+  it('have format 1', async () => {
+    const metadata = { annotations: { 'fleet.k3s/agent-token': '1 abc123 a1.lab edge%20%221%22' } };
     const token = { id: 'abc123', node: 'a1.lab', host: 'edge "1"' };
-    expect(agentTokens.parse({ stdout, stderr: '', code: 0 })).toEqual([token]);
-    expect(JSON.stringify(tokenMetadata(token))).toContain(stdout);
+    const secrets = { '/api/v1/namespaces/kube-system/secrets': [{ metadata }, { metadata: {} }] };
+    expect(await readFrom(secrets, agentTokens)).toEqual([token]);
+    expect(tokenMetadata(token)).toMatchObject(metadata);
+  });
+
+  it('are created with their secret part masked', async () => {
+    const writes = writesIn(decided(k3sAgentTokenStep, observe([]), await viewOf('a1')));
+    expect(secretsIn(writes).map((one) => one.reveal())).toEqual([own.slice(7)]);
+    expect(JSON.stringify(writes)).not.toContain(own.slice(7));
   });
 
   it.each([
@@ -186,9 +194,9 @@ describe('the tokens in the cluster', () => {
       tokens: observe([known]).tokens,
       barePods: new Map(),
     };
-    expect(scriptsIn(decided(k3sNodeAbsentStep, observed, await viewOf('a1')))).toContain(
-      `bootstrap-token-${known.id}`,
-    );
+    expect(writesIn(decided(k3sNodeAbsentStep, observed, await viewOf('a1')))).toMatchObject([
+      { method: 'DELETE', path: `/api/v1/namespaces/kube-system/secrets/bootstrap-token-${known.id}` },
+    ]);
   });
 
   describe('of hosts that have left the inventory', () => {
@@ -210,13 +218,14 @@ describe('the tokens in the cluster', () => {
         expect.stringMatching(/^lost can still join/),
       );
       expect(actionsIn(await planned(listing('s1'), { prune: true }))).toEqual([
+        expect.stringContaining('record the removal of lost'),
         expect.stringContaining('delete the bootstrap token of lost'),
       ]);
     });
 
     it('are pruned with the Node, and the warning names who has a shared token', async () => {
       const plan = await planned(listing('s1', 'lost', 'older'), { prune: true });
-      expect(scriptsIn(plan)).toMatch(/delete secret .* -l '?fleet.k3s\/agent-token=/);
+      expect(writesIn(plan)[0]?.path).toMatch(/\/secrets\?labelSelector=fleet.k3s%2Fagent-token%3D\w+$/);
       expect(plan).toHaveProperty(
         'warning.message',
         expect.stringContaining('; older had no bootstrap token'),

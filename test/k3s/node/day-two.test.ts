@@ -22,6 +22,7 @@ import {
   phraseOf,
   scriptsIn,
   settled,
+  writesIn,
 } from '../rules/inventory-of.ts';
 import {
   agentNode,
@@ -34,6 +35,8 @@ import {
   uninitialized,
 } from '../rules/seen-of.ts';
 import { withFreeKiB } from './space-fixtures.ts';
+
+const taintsWait = 'wait up to 60 s for a1 to have its taints';
 
 const node = (name: string, more: Partial<K3sNode> = {}): K3sNode =>
   (name.startsWith('s') ? serverNode : agentNode)(name, more);
@@ -75,7 +78,10 @@ describe('removing a node', () => {
       'drain a1 (on s1)',
       expect.stringContaining('the replicas from a1 to be back'),
       'stop k3s-agent',
+      expect.stringContaining('the API to list the node password of a1'),
       'delete the node a1 and its node password (on s1)',
+      'record the removal of a1 (on s1)',
+      expect.stringContaining('the deletion of the node password of a1'),
       expect.stringContaining('the cluster to remove a1'),
     ]);
     expect(settled(k3sNodeAbsentStep, observed, host).verdict).toBe('unchanged');
@@ -91,7 +97,7 @@ describe('removing a node', () => {
     const actions = actionsIn(
       decided(k3sNodeAbsentStep, seenOn('s1', three.servers, [...all, node('unmanaged')]), host, args),
     );
-    expect(actions.filter((action) => action.startsWith('wait'))).toEqual([
+    expect(actions.filter((action) => action.startsWith('wait') && !action.includes('password'))).toEqual([
       expect.stringContaining('the cluster to remove'),
     ]);
   });
@@ -114,6 +120,7 @@ describe('removing a node', () => {
       'drain s1 (on s2)',
       'stop k3s',
       'delete the node s1 and its node password (on s2)',
+      'record the removal of s1 (on s2)',
     ]);
     expect(plan.verdict === 'change' && plan.because).toMatch(
       /2 etcd members remain, of which none may fail/,
@@ -164,8 +171,15 @@ describe('removing a node', () => {
   it('a dead member can be removed with two of three left, which improves the quorum', async () => {
     const observed = seenOn('s1', three.servers, [node('s1'), node('s2'), node('s3', { ready: false })]);
     const plan = planned(k3sNodeAbsentStep, observed, { node: 's3' }, (await nodesOf(three))('s1'));
-    expect(actionsIn(plan)[0]).toBe('delete the node s3 and its node password (on s1)');
+    expect(actionsIn(plan)[1]).toBe('delete the node s3 and its node password (on s1)');
     expect(actionsIn(plan).join()).not.toMatch(/stop|drain/);
+  });
+
+  it('is refused if the pods that it would lose cannot be listed', async () => {
+    const observed = { ...seenOn('s1', three.servers, all), barePods: new Map() };
+    expect(planned(k3sNodeAbsentStep, observed, { node: 'a1' }, (await nodesOf(three))('s1')).verdict).toBe(
+      'refuse',
+    );
   });
 
   it('a host that does not answer is not drained, although the API still calls it Ready', async () => {
@@ -439,14 +453,20 @@ describe('labels and taints', () => {
     )('a1');
     const observed = seenWith(marksOf());
     const plan = decided(k3sNodeLabelsStep, observed, host);
-    expect(actionsIn(plan)).toEqual(['mark a1: disk=ssd, zone=, dedicated=db:NoSchedule (on s1)']);
+    expect(actionsIn(plan)).toEqual([
+      'mark a1: disk=ssd, zone=, dedicated=db:NoSchedule (on s1)',
+      taintsWait,
+    ]);
     expect(plan).toMatchObject({
       diff: [
         { subject: 'labels of a1', before: undefined, after: 'disk=ssd\nzone=\n' },
         { subject: 'taints of a1', before: undefined, after: 'dedicated=db:NoSchedule\n' },
       ],
     });
-    expect(scriptsIn(plan)).toMatch(/fleet\.k3s\/marks.*\\?"labels\\?"/);
+    const annotations = { 'fleet.k3s/marks': '{"labels":["disk","zone"],"taints":["dedicated:NoSchedule"]}' };
+    expect(writesIn(plan).map(({ body }) => body)).toEqual([
+      { metadata: { labels: { disk: 'ssd', zone: '' }, annotations } },
+    ]);
     expect(settled(k3sNodeLabelsStep, observed, host).verdict).toBe('unchanged');
   });
 
@@ -463,8 +483,23 @@ describe('labels and taints', () => {
       }),
     );
     const plan = decided(k3sNodeLabelsStep, observed, host);
-    expect(actionsIn(plan)).toEqual(['mark a1: disk-, dedicated:NoSchedule- (on s1)']);
-    expect(scriptsIn(plan)).toContain('"fleet.k3s/marks":null');
+    expect(actionsIn(plan)).toEqual(['mark a1: disk-, dedicated:NoSchedule- (on s1)', taintsWait]);
+    const wait =
+      plan.verdict === 'change' ? plan.actions.find((action) => action.kind === 'wait') : undefined;
+    const theirs = { key: 'theirs', value: '', effect: 'NoExecute', timeAdded: '2026-01-01T00:00:00Z' };
+    const reading = (...taints: object[]) => ({
+      node: { metadata: { resourceVersion: '7' }, spec: { taints } },
+    });
+    const before = reading({ key: 'dedicated', value: 'db', effect: 'NoSchedule' }, theirs);
+    expect([wait?.holds(before), wait?.holds(reading(theirs))]).toEqual(['they differ', true]);
+    expect(wait?.retry?.(before)).toMatchObject([
+      {
+        body: {
+          metadata: { resourceVersion: '7', annotations: { 'fleet.k3s/marks': null } },
+          spec: { taints: [theirs] },
+        },
+      },
+    ]);
     expect(settled(k3sNodeLabelsStep, observed, host).verdict).toBe('unchanged');
   });
 
@@ -494,6 +529,7 @@ describe('labels and taints', () => {
     );
     expect(actionsIn(decided(k3sNodeLabelsStep, observed, host))).toEqual([
       'mark a1: disk=hdd, dedicated=web:NoSchedule (on s1)',
+      taintsWait,
     ]);
     expect(settled(k3sNodeLabelsStep, observed, host).verdict).toBe('unchanged');
   });

@@ -1,61 +1,69 @@
-import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { raw } from '../../../src/core/shell.ts';
-import { changedMeanwhile } from '../../../src/engine/action.ts';
+import { changedMeanwhile, isPreparation, type Request, type Wait } from '../../../src/engine/action.ts';
+import { describeAction } from '../../../src/engine/actions/action-text.ts';
 import { dangersOf } from '../../../src/engine/approval/detect-dangers.ts';
+import { barePods } from '../../../src/k3s/facts/bare-pods.ts';
 import { notJoinedYet } from '../../../src/k3s/facts/node-password.ts';
 import { deleteNode, sameNode } from '../../../src/k3s/node/node-removal.ts';
-import { binaryPath, fleetFolder } from '../../../src/k3s/rules/paths.ts';
+import { ApiFailure } from '../../../src/kubernetes/api-failure.ts';
 import { runIn } from '../../ansible/steps/here.ts';
+import { readFrom } from '../../kubernetes/api-with.ts';
 import { agentNode } from '../rules/seen-of.ts';
 
 const seen = { uid: 'uid-1', version: '42' };
 
-/** Runs the script with a kubectl that answers each DELETE with `said`. @returns the bodies that it got, and the exit status */
-function deletedWith(said: string): { readonly asked: string; readonly code: number } {
-  const folder = mkdtempSync(join(tmpdir(), 'kubectl-'));
-  const k3s = join(folder, 'k3s');
-  writeFileSync(
-    k3s,
-    `#!/bin/sh
-case "$*" in
-  *'get secret'*) printf secret-uid ;;
-  *'delete --raw'*) { printf '%s ' "$4"; cat; echo; } >> ${folder}/asked; [ -z '${said}' ] || { echo '${said}' >&2; exit 1; } ;;
-esac
-`,
-  );
-  chmodSync(k3s, 0o755);
-  const [deletion] = deleteNode('a1', 's1', seen);
-  if (deletion.kind !== 'run') throw new Error('no script');
-  const { code } = runIn(
-    'dash',
-    raw(deletion.script.text.replaceAll(binaryPath, k3s).replaceAll(fleetFolder, folder)),
-  );
-  return { asked: readFileSync(join(folder, 'asked'), 'utf8'), code };
+const passwordPath = '/api/v1/namespaces/kube-system/secrets/a1.node-password.k3s';
+const password = (uid: string) => ({ passwords: [{ path: passwordPath, uid }] });
+
+/** The actions of a deletion that has read the password `secret-uid`. */
+function begun(): { readonly request: Request; readonly cleanup: Wait } {
+  const [reading, request, , cleanup] = deleteNode('a1', 's1', seen) as [Wait, Request, never, Wait];
+  expect(reading.holds({ unavailable: 'refused' })).not.toBe(true);
+  expect(reading.holds(password('secret-uid'))).toBe(true);
+  return { request, cleanup };
 }
 
 describe('deleting a Node', () => {
   it('names the object that was seen, and the password that was there', () => {
-    const { asked, code } = deletedWith('');
-    const preconditions = asked
-      .trim()
-      .split('\n')
-      .map((line) => [line.split(' ')[0], JSON.parse(line.slice(line.indexOf('{'))).preconditions]);
-    expect(code).toBe(0);
-    expect(preconditions).toEqual([
-      ['/api/v1/nodes/a1', { uid: 'uid-1', resourceVersion: '42' }],
-      ['/api/v1/namespaces/kube-system/secrets/a1.node-password.k3s', { uid: 'secret-uid' }],
+    const { request, cleanup } = begun();
+    expect(request.writes[1]).toMatchObject({
+      path: '/api/v1/nodes/a1',
+      body: { preconditions: { uid: 'uid-1', resourceVersion: '42' } },
+      tolerates: [404],
+    });
+    expect(cleanup.holds(password('secret-uid'))).not.toBe(true);
+    expect(cleanup.retry?.(password('secret-uid'))).toMatchObject([
+      [{ path: passwordPath, body: { preconditions: { uid: 'secret-uid' } } }],
     ]);
   });
 
+  it('leaves the password of a machine that has joined meanwhile', () => {
+    expect(begun().cleanup.holds(password('new-uid'))).toBe(true);
+  });
+
   it.each([
-    ['Error from server (Conflict): the UID in the precondition does not match', changedMeanwhile],
-    ['Error from server (NotFound): nodes "a1" not found', 0],
-    ['Error from server (Forbidden): no', 1],
-  ])('after %j ends with %j', (said, code) => {
-    expect(deletedWith(said).code).toBe(code);
+    [403, 'no'],
+    [503, undefined],
+  ])('gives up on the password after status %j with %j', (status, reason) => {
+    const { request, cleanup } = begun();
+    const [write] = request.writes.flat();
+    cleanup.written?.(write ? [{ write, failure: new ApiFailure('no', { status }) }] : []);
+    const now = password('secret-uid');
+    expect([cleanup.holds(now), cleanup.hopeless?.(now, now)]).toEqual(['a Secret still exists: no', reason]);
+  });
+
+  it('counts in a saved plan as the deletion and its wait', () => {
+    expect(
+      deleteNode('a1', 's1')
+        .filter((action) => !isPreparation(action))
+        .map(describeAction),
+    ).toEqual([
+      'delete the node a1 and its node password (on s1)',
+      'wait up to 180 s for the cluster to remove a1',
+    ]);
   });
 
   it.each([
@@ -63,7 +71,7 @@ describe('deleting a Node', () => {
     [seen, 'uid-2', true],
     [{}, 'uid-2', 'it still exists'],
   ])('waits for %j, and finds the uid %s: %s', (observed, uid, result) => {
-    const wait = deleteNode('a1', 's1', observed).find((action) => action.kind === 'wait');
+    const wait = deleteNode('a1', 's1', observed).findLast((action) => action.kind === 'wait');
     expect(wait?.holds({ nodes: [agentNode('a1', { object: { uid, version: '43' } })] })).toBe(result);
   });
 
@@ -93,6 +101,15 @@ describe('a host that has joined since it was asked', () => {
   ])('with %j in its database folder ends the script with %j', (files, code) => {
     expect(joined(...files)).toBe(code);
   });
+});
+
+it('a pod without an owner is bare, and a failed list does not pass for an empty one', async () => {
+  const pods = [[], [{ kind: 'Node' }]].map((ownerReferences) => ({
+    metadata: { namespace: 'shop', name: 'once', ownerReferences },
+    spec: { nodeName: 'a1' },
+  }));
+  expect(await readFrom({ '/api/v1/pods': pods }, barePods)).toEqual([{ node: 'a1', name: 'shop/once' }]);
+  expect(await readFrom({}, barePods)).toBeUndefined();
 });
 
 it('the deletion of a Node is a danger with a subject and a plural', () => {

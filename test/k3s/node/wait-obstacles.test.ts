@@ -8,7 +8,7 @@ import { nodesOf } from '../rules/inventory-of.ts';
 
 afterEach(() => void vi.useRealTimers());
 
-const unauthorized = 'error: You must be logged in to the server (Unauthorized)';
+const unauthorized = 'Unauthorized';
 const invalid = 'x509: certificate has expired or is not yet valid: current time 2030-01-01T00:00:00Z';
 
 it.each([

@@ -1,8 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import type { Wait } from '../../../src/engine/action.ts';
 import { carriedOver, formerNodes, k3sFormerLabelsStep } from '../../../src/k3s/removal/former-labels.ts';
 import { parseTaint } from '../../../src/k3s/rules/node-marks.ts';
-import { decided, nodesOf, scriptsIn } from '../rules/inventory-of.ts';
+import { decided, nodesOf, writesIn } from '../rules/inventory-of.ts';
 import { agentNode, serverNode } from '../rules/seen-of.ts';
 
 const stdout = readFileSync(new URL('former-node-1.jsonl', import.meta.url), 'utf8');
@@ -31,9 +32,12 @@ test('a file of format 1 gives the new Node what it lacks', async () => {
     hostName: { inUse: 'a1' },
     nodes: new Map([['s1', { nodes: [agentNode('a1', { marks: marks({ disk: 'nvme' }) })] }]]),
   };
-  const script = scriptsIn(decided(k3sFormerLabelsStep, observed, (await nodesOf({ agents: ['a1'] }))('a1')));
-  expect(script).toContain(
+  const plan = decided(k3sFormerLabelsStep, observed, (await nodesOf({ agents: ['a1'] }))('a1'));
+  expect(JSON.stringify(writesIn(plan))).toContain(
     String.raw`"labels":{"site":"home"},"annotations":{"fleet.k3s/marks":"{\"labels\":[\"site\"]`,
   );
-  expect(script).toContain('taint node a1 db:NoSchedule');
+  const [, wait] = (plan.verdict === 'change' ? plan.actions : []) as [unknown, Wait];
+  expect(wait.retry?.({ node: { metadata: {} } })).toMatchObject([
+    { body: { spec: { taints: [{ key: 'db', effect: 'NoSchedule' }] } } },
+  ]);
 });

@@ -1,15 +1,19 @@
 import { expect, test } from 'vitest';
+import { pinnedVolumes } from '../../../src/k3s/facts/pinned-volumes.ts';
 import { k3sNode } from '../../../src/k3s/node/node.ts';
 import { k3sClaimsAbsentStep } from '../../../src/k3s/removal/claims-absent.ts';
 import { lostVolumes, volumesIn } from '../../../src/k3s/removal/local-volumes.ts';
 import { assessed } from '../../engine/assessed.ts';
-import { decided, nodesOf, scriptsIn } from '../rules/inventory-of.ts';
+import { readFrom } from '../../kubernetes/api-with.ts';
+import { decided, nodesOf, writesIn } from '../rules/inventory-of.ts';
 import { agentNode } from '../rules/seen-of.ts';
 
 const directory = '/var/lib/rancher/k3s/storage/pvc-1_shop_data-db-0';
 const volumeOn = (values: string[], more = {}) => ({
   name: 'pvc-1',
+  uid: 'volume-uid',
   claim: 'shop/data-db-0',
+  claimUid: 'claim-uid',
   capacity: '10Gi',
   isReleased: false,
   isDeleted: false,
@@ -49,6 +53,29 @@ test.each([
   const observed = { traces: { volumes: [directory] }, lists: new Map([['s1', [volumeOn(['a1'], more)]]]) };
   const plan = decided(k3sClaimsAbsentStep, observed, host);
   expect(plan).toMatchObject({ actions: [{ deletesData: ['the PersistentVolume pvc-1'] }] });
-  expect(scriptsIn(plan)).toContain('persistentvolume pvc-1');
-  expect(scriptsIn(plan).includes('-n shop data-db-0')).toBe(hasClaim);
+  const deleted = (path: string, uid: string) => ({
+    method: 'DELETE',
+    path,
+    body: { preconditions: { uid } },
+  });
+  expect(writesIn(plan)).toMatchObject([
+    ...(hasClaim ? [deleted('/api/v1/namespaces/shop/persistentvolumeclaims/data-db-0', 'claim-uid')] : []),
+    deleted('/api/v1/persistentvolumes/pvc-1', 'volume-uid'),
+  ]);
+});
+
+test('only the volumes with a node affinity are pinned', async () => {
+  const volume = volumeOn(['a1'], { isReleased: true });
+  const pinned = {
+    metadata: { name: 'pvc-1', uid: 'volume-uid' },
+    spec: {
+      claimRef: { namespace: 'shop', name: 'data-db-0', uid: 'claim-uid' },
+      capacity: { storage: '10Gi' },
+      nodeAffinity: { required: { nodeSelectorTerms: volume.terms } },
+    },
+    status: { phase: 'Released' },
+  };
+  const volumes = [pinned, { metadata: { name: 'nfs' }, spec: {} }];
+  expect(await readFrom({ '/api/v1/persistentvolumes': volumes }, pinnedVolumes)).toEqual([volume]);
+  expect(await readFrom({}, pinnedVolumes)).toBeUndefined();
 });

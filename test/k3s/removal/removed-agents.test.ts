@@ -44,7 +44,9 @@ async function deletions({ nodes = [], tokens = [], unreachable, operation = res
     {},
     view,
   );
-  return plan.verdict === 'change' ? plan.actions.flatMap((one) => (one.kind === 'run' ? one.what : [])) : [];
+  return plan.verdict === 'change'
+    ? plan.actions.flatMap((one) => (one.kind === 'request' ? one.what : []))
+    : [];
 }
 
 const nodeOf = (name: string): string[] => [`delete the node ${name} and its node password`];

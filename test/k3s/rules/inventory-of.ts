@@ -12,6 +12,7 @@ import type { AnyStep, HostView, Plan } from '../../../src/engine/step.ts';
 import type { OperationInputs } from '../../../src/k3s/inventory/operation-inputs.ts';
 import { defaultInTemplates } from '../../../src/k3s/inventory/variables.ts';
 import { summarizeChange } from '../../../src/k3s/operation/summarize-change.ts';
+import type { ApiWrite } from '../../../src/kubernetes/api-write.ts';
 
 /** The secret that no plan may show. */
 export const password = 'hunter2-hunter2';
@@ -123,6 +124,12 @@ export function scriptsIn(plan: AnyPlan): string {
   return plan.verdict === 'change'
     ? plan.actions.map((action) => (action.kind === 'run' ? action.script.text : '')).join('\n')
     : '';
+}
+
+/** The writes of a plan's requests, in order. */
+export function writesIn(plan: AnyPlan): readonly ApiWrite[] {
+  const actions = plan.verdict === 'change' ? plan.actions : [];
+  return actions.flatMap((action) => (action.kind === 'request' ? action.writes.flat() : []));
 }
 
 /** The plan once its own foresight has come true: what the engine finds when it looks again. */

@@ -13,6 +13,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import type { Wait } from '../../../src/engine/action.ts';
 import { dangersOf } from '../../../src/engine/approval/detect-dangers.ts';
 import type { AnyStep, HostView } from '../../../src/engine/step.ts';
 import { asideFolder } from '../../../src/k3s/facts/aside-folders.ts';
@@ -30,6 +31,7 @@ import { k3sRestoreResetStep } from '../../../src/k3s/snapshots/restore-reset.ts
 import { k3sRestoreStartedStep } from '../../../src/k3s/snapshots/restore-started.ts';
 import { k3sRestoreStoppedStep } from '../../../src/k3s/snapshots/restore-stopped.ts';
 import { assessed } from '../../engine/assessed.ts';
+import { readFrom } from '../../kubernetes/api-with.ts';
 import { disk, runningWithDefaults, spaceOn } from '../node/space-fixtures.ts';
 import {
   identitiesOf,
@@ -519,34 +521,31 @@ describe('a machine that replaces an older one of the same name', () => {
       { hostName: { inUse: 'S1', onDisk: 'S1', hasHostnamectl: true }, service, identities: closed },
     );
 
-  it('can join after the old node password is deleted, if k3s reports it', async () => {
-    const script = scriptsIn(await started(stopped));
-    expect(script).toContain('start --no-block k3s');
-    expect(script).toContain('delete secret s1.node-password.k3s');
-    expect(script.indexOf('Node password rejected')).toBeLessThan(script.indexOf('delete secret'));
-  });
-
-  it('and so can every other node: no node password of the snapshot is left', async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'fleet-restore-'));
-    onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
-    const k3s = join(folder, 'k3s');
-    writeFileSync(
-      k3s,
-      `#!/bin/sh\ncase $2 in get) printf '%s\\n' secret/a.node-password.k3s secret/k3s-serving secret/b.node-password.k3s ;; *) echo "$@" ;; esac`,
-      { mode: 0o755 },
-    );
+  it('can join, also if k3s has rejected it: no node password of the snapshot is left', async () => {
     const plan = await started(stopped);
-    const last = plan.verdict === 'change' ? plan.actions.at(-1) : undefined;
-    const script = last?.kind === 'run' ? last.script.text.replaceAll('/usr/local/bin/k3s', k3s) : '';
-    expect(execFileSync('sh', ['-c', script], { encoding: 'utf8' })).toMatch(
-      /^kubectl delete .* secret\/a\.node-password\.k3s secret\/b\.node-password\.k3s\n$/,
-    );
+    expect(scriptsIn(plan)).toContain('start --no-block k3s');
+    const [start, forget] = (plan.verdict === 'change' ? plan.actions.slice(-2) : []) as [Wait, Wait];
+    expect(start.holds({ state: 'activating', lastLog: 'Node password rejected' })).toBe(true);
+    const path = '/api/v1/namespaces/kube-system/secrets';
+    const listed = (uid: string) => {
+      const names = ['s1.node-password.k3s', 'k3s-serving', 'b.node-password.k3s'];
+      return readFrom(
+        { [path]: names.map((name) => ({ metadata: { name, uid: name + uid } })) },
+        forget.fact,
+      );
+    };
+    expect(forget.holds({ unavailable: 'refused' })).not.toBe(true);
+    expect(forget.holds(await listed('old'))).not.toBe(true);
+    expect(forget.retry?.(await listed('old'))).toMatchObject([
+      ['s1', 'b'].map((name) => ({ method: 'DELETE', path: `${path}/${name}.node-password.k3s` })),
+    ]);
+    expect(forget.holds(await listed('new'))).toBe(true);
   });
 
   it('is not started twice', async () => {
     expect(scriptsIn(await started({ ...stopped, state: 'activating' }))).not.toContain('start --no-block');
     expect(await started(active)).toMatchObject({
-      actions: [{ what: 'delete the node passwords of the snapshot' }],
+      actions: [{ does: 'delete the node passwords of the snapshot' }],
     });
     expect(await started({ ...stopped, state: 'activating' })).toMatchObject({
       does: ['wait for k3s to start', 'delete the restored node passwords'],

@@ -3,10 +3,7 @@ import type { Fact } from '../../../engine/fact.ts';
 import { kubeletListens, lateAgent } from '../../facts/late-agent.ts';
 import { orFormerUnit, type Role, unitName } from '../../rules/paths.ts';
 
-/**
- * Cheap probes for use while k3s starts and needs all the CPU: a kubectl call costs 0.2 s of CPU time, and the startup log has
- * thousands of lines.
- */
+/** Cheap probes for use while k3s starts and needs all the CPU: the startup log has thousands of lines. */
 
 /** Whether k3s has finished starting, or has exited. */
 export function hasFinishedStarting(role: Role): Fact<boolean> {

@@ -1,7 +1,6 @@
 import { sh } from '../../../core/shell.ts';
-import type { Fact } from '../../../engine/fact.ts';
-import { kubectlGet, ObjectTable, stringAt } from '../../facts/kubectl-get.ts';
-import { binaryPath } from '../../rules/paths.ts';
+import type { ApiFact, Fact } from '../../../engine/fact.ts';
+import { type ApiObject, apiPath } from '../../../kubernetes/api-object.ts';
 
 /** The file of an etcd snapshot on a server. */
 interface SnapshotFile {
@@ -48,30 +47,25 @@ export interface StoredSnapshot extends SnapshotFile {
   readonly location: string;
 }
 
-const snapshotFiles = new ObjectTable({
-  name: stringAt('.spec.snapshotName'),
-  location: stringAt('.spec.location'),
-  size: stringAt('.status.size'),
-  createdAt: stringAt('.status.creationTime'),
-});
+type SnapshotObject = ApiObject<
+  { readonly snapshotName?: string; readonly location?: string },
+  { readonly size?: string | number; readonly creationTime?: string }
+>;
 
 /**
  * Snapshots in an object store, from the cluster's own records. Empty if the API does not answer, or before v1.28.4+k3s2, which has no
  * such records.
  * Source: ETCDSnapshotFile objects.
  */
-export const storedSnapshots: Fact<readonly StoredSnapshot[]> = {
+export const storedSnapshots: ApiFact<readonly StoredSnapshot[]> = {
   key: 'k3s:stored-snapshots',
-  sh: sh`if [ -x ${binaryPath} ]; then ${kubectlGet('etcdsnapshotfiles.k3s.cattle.io')} ${snapshotFiles.output} 2> /dev/null; fi; true`,
-  parse: ({ stdout }) =>
-    snapshotFiles
-      .rows(stdout)
-      .filter(({ name, location }) => name !== '' && location.startsWith('s3://'))
-      .map(({ name, location, size, createdAt }) => ({
-        name,
-        location,
-        sizeBytes: Number(size) || 0,
-        at: new Date(createdAt),
-      })),
+  read: (api) => api.list({ path: apiPath('k3s.cattle.io/v1', 'etcdsnapshotfiles'), pick: storedSnapshotOf }),
+  unavailable: () => [],
   volatile: true,
 };
+
+function storedSnapshotOf({ spec = {}, status = {} }: SnapshotObject): StoredSnapshot | undefined {
+  const { snapshotName: name, location = '' } = spec;
+  if (!name || !location.startsWith('s3://')) return undefined;
+  return { name, location, sizeBytes: Number(status.size) || 0, at: new Date(status.creationTime ?? '') };
+}
