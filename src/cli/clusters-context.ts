@@ -88,6 +88,7 @@ export function clustersContext(invocation: Invocation, comparison?: Comparison)
   };
   return {
     emit: noticeContext(invocation).emit,
+    logins: invocation.logins,
     observe,
     confirm:
       canAsk() && settings.output !== 'json' ? (question) => confirmChange(console, question) : undefined,

@@ -1,3 +1,4 @@
+import type { SharedLogins } from '../ssh/shared-logins.ts';
 import type { SharedFlagKey } from './catalogue/entries.ts';
 import type { CatalogueEntry } from './catalogue/entry.ts';
 import type { Console } from './console.ts';
@@ -26,6 +27,7 @@ export interface Invocation {
   /** The flags that are specific to the command. */
   readonly flags: OwnFlags;
   readonly console: Console;
+  readonly logins: SharedLogins;
 }
 
 export type RunCommand = (invocation: Invocation) => Promise<ExitCode>;

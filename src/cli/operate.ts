@@ -124,6 +124,7 @@ export async function operate<Result>(
       emit: (event) => {
         shown = shown.then(() => show(event));
       },
+      logins: invocation.logins,
       onChange: watch.onChange,
       signal: abort.signal,
       confirm: canAsk() && (settings.output !== 'json' || presentation.asksForName) ? confirmPlan : undefined,

@@ -121,8 +121,10 @@ async function typedPasswords(
 export function noticeContext({
   settings,
   console,
-}: Pick<Invocation, 'settings' | 'console'>): OperationContext {
+  logins,
+}: Pick<Invocation, 'settings' | 'console' | 'logins'>): OperationContext {
   return {
+    logins,
     emit: (event) => {
       if (event.kind === 'note') console.note(event.message);
       // Retries are shown only with --verbose: a connection that finally fails is reported as an error.

@@ -1,6 +1,7 @@
 import { flagNeedsAll } from '../core/error-codes.ts';
 import { asFleetErrors, usageError } from '../core/errors.ts';
 import { Interrupted } from '../k3s/operation/context.ts';
+import { SharedLogins } from '../ssh/shared-logins.ts';
 import type { SharedFlagName } from './catalogue/entries.ts';
 import { changeWatchOf } from './change-watch.ts';
 import type { Invocation } from './command.ts';
@@ -34,6 +35,7 @@ export async function runCommandLine(argv: readonly string[]): Promise<ExitCode>
     changeWatchOf(console).end(code);
     return code;
   };
+  const logins = new SharedLogins();
   try {
     requireWorkingDirectory();
     const parsed = parseCommandLine(argv);
@@ -59,6 +61,7 @@ export async function runCommandLine(argv: readonly string[]): Promise<ExitCode>
       settings: all,
       typed: parsed.shared,
       console,
+      logins,
     };
     if (!all.all && parsed.command.name !== 'worker') refuseWithoutAll(parsed.shared);
     if (!all.all && all.since !== undefined) {
@@ -73,6 +76,8 @@ export async function runCommandLine(argv: readonly string[]): Promise<ExitCode>
     await reportInComment(errors);
     if (settings.debug) process.stderr.write(`${console.stack(thrown)}\n`);
     return ended(exitCodeOf(errors));
+  } finally {
+    await logins.close();
   }
 }
 

@@ -87,7 +87,8 @@ export async function changeClusters(
         });
         const change = async (member: Member): Promise<MemberResult<unknown> | undefined> => {
           if (batch !== undefined) return batch.change(member);
-          const run = { pass, observer, signal: context.stopRunning, approval: approvals.get(member.name) };
+          const { stopRunning: signal, logins } = context;
+          const run = { pass, observer, signal, logins, approval: approvals.get(member.name) };
           return (await runOnMember(member, operation, run)).result;
         };
         return { work: async (member) => recorded(member, await change(member)), close: batch?.close };

@@ -29,7 +29,7 @@ export interface PassObserver {
 }
 
 /** The callbacks and signals of an operation on several clusters. */
-export interface ClustersContext extends Pick<OperationContext, 'emit' | 'confirmPause'> {
+export interface ClustersContext extends Pick<OperationContext, 'emit' | 'confirmPause' | 'logins'> {
   readonly observe: (pass: Pass) => Promise<PassObserver>;
   /** Called after the plans of all clusters were observed. */
   readonly confirm?: (question: string) => Promise<boolean>;
@@ -49,6 +49,8 @@ export interface MemberRun {
   readonly approval?: Approval;
   /** Default: one for each observer. */
   readonly invocation?: string;
+  /** Those of the command, which keep the connections of a plan for the pass that follows. */
+  readonly logins?: OperationContext['logins'];
 }
 
 export interface EndedRun<Report> {

@@ -23,13 +23,13 @@ export function inspectClusters<Report>(
     readonly keeps?: (member: Member, report: Report) => Report | undefined;
   } = {},
 ): Promise<readonly MemberResult<Report>[]> {
-  const { workers, stopRunning: signal } = context;
+  const { workers, logins, stopRunning: signal } = context;
   // Each worker has its own limit.
   const atOnce = workers === undefined ? pass.waves.atOnce : Number.POSITIVE_INFINITY;
   return observed(pass, context, (observer) =>
     pLimit(atOnce).map(membersOf(pass), async (member) => {
       const { result, details } = await (workers?.inspect<Report>(member, pass, observer) ??
-        runOnMember(member, operation, { pass, observer, signal }));
+        runOnMember(member, operation, { pass, observer, signal, logins }));
       onPlan?.(member, details.plan);
       return result.report === undefined ? result : { ...result, report: keeps(member, result.report) };
     }),

@@ -15,6 +15,7 @@ import {
 import type { InventoryOptions } from '../k3s/operation/loaded-cluster.ts';
 import { maskProblem } from '../k3s/operation/quoted-secrets.ts';
 import type { ApprovalOptions, RunOutcome } from '../k3s/operation/run.ts';
+import { SharedLogins } from '../ssh/shared-logins.ts';
 import type { ClusterRow, ClusterState } from './cluster-row.ts';
 import type { EndedRun, MemberOutcome, MemberRun } from './context.ts';
 import { failedOnCluster } from './error-codes.ts';
@@ -39,7 +40,7 @@ const invocationOf = oncePer((_observer: object) => newRunId());
 export async function runOnMember<Report>(
   member: Member,
   operation: MemberOperation<Report>,
-  { pass, observer, signal, approval, invocation = invocationOf(observer) }: MemberRun,
+  { pass, observer, signal, approval, logins: ofCommand, invocation = invocationOf(observer) }: MemberRun,
 ): Promise<EndedRun<Report>> {
   const isPlan = pass.kind === 'plan';
   const inventory = inventoryOfMember(pass.inventory, member);
@@ -61,8 +62,10 @@ export async function runOnMember<Report>(
   let exception: unknown;
   let thrown: readonly Problem[] = [];
   const target = { member, inventory, approval: { dryRun: isPlan, approved: approval ?? true } };
+  const logins = new SharedLogins(ofCommand);
   const { status, report, summary } = await operation(target, {
     emit,
+    logins,
     onChange: observer.onChange,
     signal,
     invocation,
@@ -72,6 +75,7 @@ export async function runOnMember<Report>(
     thrown = asFleetErrors(error).map((one) => maskProblem(one.toFault(), inventory.redactor));
     return { status: 'failed' };
   });
+  await (isPlan ? logins.handBack() : logins.close());
   const { fault: reported, ...figures } = summary ?? {};
   const isPlanned = isPlan && (status === 'unchanged' || status === 'would-change');
   const { toChange, undecided } = countPlan(plan);

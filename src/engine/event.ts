@@ -81,7 +81,10 @@ export const eventSchemas = [
     sources: Type.Array(Type.String(), { description: 'The inventory as the user named it.' }),
     hosts: Type.Integer({ description: 'How many hosts the plays name.' }),
   }),
-  event('host-connected', 'fleet has logged in to a host.', { host, durationMs }),
+  event('host-connected', 'The run has a connection to a host. The runs of one command share a login.', {
+    host,
+    durationMs,
+  }),
   event('host-lost', 'A connection broke; fleet tries to reconnect.', { host, reason: Type.String() }),
   event('look-finished', 'The initial facts were gathered, in one round trip per host.', {
     hosts: Type.Integer(),

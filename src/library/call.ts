@@ -10,6 +10,7 @@ import {
 import type { InventoryOptions } from '../k3s/operation/loaded-cluster.ts';
 import { maskProblem } from '../k3s/operation/quoted-secrets.ts';
 import type { RunOutcome } from '../k3s/operation/run.ts';
+import { SharedLogins } from '../ssh/shared-logins.ts';
 import { summarizePlan } from '../ui/plan-summary.ts';
 import { withoutRepeats } from '../ui/problem-view.ts';
 import type { Confirm, FleetEvent, OperationOptions, Plan } from './api.ts';
@@ -32,7 +33,9 @@ export async function call<Result>(
     callbackFailure ??= { error };
     abort();
   };
+  const logins = new SharedLogins();
   const context: OperationContext = {
+    logins,
     signal: stop.signal,
     emit: async (event) => {
       if (emit === undefined || isOver || callbackFailure !== undefined || event.kind === 'plan-ready')
@@ -62,6 +65,7 @@ export async function call<Result>(
   } finally {
     isOver = true;
     signal?.removeEventListener('abort', abort);
+    await logins.close();
   }
   throw callbackFailure.error;
 }

@@ -4,6 +4,7 @@ import type { ErrorCode } from '../core/declare-error.ts';
 import { FleetError } from '../core/errors.ts';
 import { kept } from '../core/once-per.ts';
 import { retry } from '../core/retry.ts';
+import type { ChannelConnection } from './channel-connection.ts';
 import type { Connection, Notice } from './connection.ts';
 import { connectRetried, sshOptionIgnored } from './error-codes.ts';
 import { commandAborted } from './errors.ts';
@@ -70,7 +71,7 @@ export class ConnectionPool {
    * connect deadline.
    * @throws FleetError naming the host; see docs/reference/errors.md for the codes.
    */
-  async connect(target: Target, signal?: AbortSignal): Promise<Connection> {
+  async connect(target: Target, signal?: AbortSignal): Promise<ChannelConnection> {
     for (const option of target.transport === 'ssh2' ? target.ignoredOptions : []) {
       this.#announce({ ...sshOptionIgnored({ option }), host: target.name });
     }
@@ -93,7 +94,7 @@ export class ConnectionPool {
     return this.#ssh2;
   }
 
-  async #logIn(target: Target, signal: AbortSignal | undefined): Promise<Connection> {
+  async #logIn(target: Target, signal: AbortSignal | undefined): Promise<ChannelConnection> {
     const byOpenssh = () =>
       OpensshConnection.open({ ...target, transport: 'openssh' }, this.#announce, signal);
     if (target.transport === 'openssh' || this.#byOpenssh.has(target.name)) return byOpenssh();
@@ -110,7 +111,7 @@ export class ConnectionPool {
     }
   }
 
-  async #attempt(target: Target, signal: AbortSignal | undefined): Promise<Connection> {
+  async #attempt(target: Target, signal: AbortSignal | undefined): Promise<ChannelConnection> {
     if (target.transport === 'local') return new LocalConnection(target.name);
     const deadline = Date.now() + target.connectTimeoutMs;
     return retry(

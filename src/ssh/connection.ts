@@ -80,6 +80,8 @@ export interface Connection {
   /** Resolves when the connection has ended: with the reason, unless `close()` ended it. */
   readonly closed: Promise<Error | undefined>;
   close(): Promise<void>;
+  /** Present if other runs share the connection. Ends this run's shells and scripts, resolves `closed`, and keeps the login. */
+  release?(): Promise<void>;
 }
 
 /** A warning for the user. */

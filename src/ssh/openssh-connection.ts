@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -181,6 +181,7 @@ function startMaster(
       env: { ...process.env, ...askPassEnv, LC_ALL: 'C' },
     },
   );
+  endWithThisProcess(child, dir);
   let stderrText = '';
   child.stderr.on('data', (chunk: Buffer) => {
     if (stderrText.length < STDERR_LIMIT) stderrText += chunk.toString('utf8');
@@ -221,6 +222,17 @@ function startMaster(
       resolve({ ended, stderrText: () => stderrText, stop: () => child.kill('SIGTERM') });
     });
   });
+}
+
+/** A master gets no signal from the terminal, and would stay logged in after fleet was killed. A shell waits for the end of its stdin. */
+function endWithThisProcess(master: ChildProcess, dir: string): void {
+  if (master.pid === undefined) return;
+  const watcher = spawn('/bin/sh', ['-c', 'read -r _; kill "$0"; rm -rf "$1"', String(master.pid), dir], {
+    stdio: ['pipe', 'ignore', 'ignore'],
+    detached: true,
+  });
+  watcher.on('error', () => {});
+  master.once('exit', () => watcher.kill('SIGKILL'));
 }
 
 /** Escapes `%` in a path, for an option in which ssh expands tokens. */

@@ -2,7 +2,7 @@ import type { Client } from 'ssh2';
 import { oncePer } from '../core/once-per.ts';
 import type { Channel } from './channel.ts';
 import { ChannelConnection } from './channel-connection.ts';
-import type { Connection, Notice } from './connection.ts';
+import type { Notice } from './connection.ts';
 import { connectionLost } from './errors.ts';
 import { KnownHosts } from './known-hosts.ts';
 import { type AskSecret, PrivateKeys } from './private-keys.ts';
@@ -11,7 +11,7 @@ import { openSession } from './ssh2-session.ts';
 import type { Target } from './target.ts';
 
 /** Connects and logs in; one attempt. */
-export type OpenBySsh2 = (target: Target, signal: AbortSignal | undefined) => Promise<Connection>;
+export type OpenBySsh2 = (target: Target, signal: AbortSignal | undefined) => Promise<ChannelConnection>;
 
 /** Shared between pools, so that a command for several clusters asks for each passphrase once and decrypts each key once. */
 const keysOpenedBy = oncePer((askSecret: AskSecret) => new PrivateKeys(askSecret));

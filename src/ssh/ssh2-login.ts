@@ -106,6 +106,8 @@ export async function login(
   }
 }
 
+const LOGOUT_DEADLINE_MS = 2000;
+
 function openSocket(target: Target): Duplex {
   if (target.proxyCommand !== undefined) return new ProxyCommandStream(target.proxyCommand);
   // ssh2 leaves Nagle's algorithm on: 40 ms a round trip (measured: connect 82 -> 39 ms).
@@ -234,6 +236,14 @@ async function loginOver(
     client.removeAllListeners('error');
     client.removeAllListeners('close');
     client.on('error', () => {});
+    // ssh2 sends no keepalives after a logout, and would wait for a silent host until TCP gives up.
+    sock.once('finish', () => {
+      if (!sock.destroyed)
+        sock.once(
+          'close',
+          startDeadline(LOGOUT_DEADLINE_MS, () => sock.destroy()),
+        );
+    });
     return client;
   } catch (error) {
     client.removeAllListeners();

@@ -38,6 +38,25 @@ export async function on(lab: Pick<Lab, 'nodes'>, node: FakeNode | string, scrip
   return stdout.trimEnd();
 }
 
+/** Runs a command. @throws unless the sshd of each of these nodes has logged one login meanwhile, and that of any other at most one */
+export async function withOneLogin<Result>(
+  lab: Pick<Lab, 'nodes'>,
+  names: readonly string[],
+  command: () => Promise<Result>,
+): Promise<Result> {
+  const script = `journalctl --sync; journalctl -q -o cat -t sshd -t sshd-session | grep -c '^Accepted ' || true`;
+  const { nodes } = lab.nodes;
+  const counted = () => Promise.all(nodes.map(async (node) => Number(await on(lab, node, script))));
+  const before = await counted();
+  const result = await command();
+  const after = await counted();
+  for (const [index, { name }] of nodes.entries()) {
+    const logins = (after[index] ?? 0) - (before[index] ?? 0);
+    if (logins > 1 || (logins === 0 && names.includes(name))) throw new Error(`${logins} logins on ${name}`);
+  }
+  return result;
+}
+
 /**
  * Restarts k3s on each server, without fleet. k3s compares its files with the datastore only when it starts, so a change can break the
  * start after the one that applied it.

@@ -8,7 +8,7 @@ import { variant } from '../fleet/variants.ts';
 import { git } from '../gitops/pipelines/repository.ts';
 import { QueueLab } from '../queue/queue-lab.ts';
 import type { Ended } from './fleet-cli.ts';
-import { clusterNodes, on } from './lab.ts';
+import { clusterNodes, on, withOneLogin } from './lab.ts';
 import { startUpgradeLab, type UpgradeLab } from './upgrade-lab.ts';
 
 /** Three clusters of one node each: built together, upgraded with a canary while one of them is broken, then upgraded by workers. */
@@ -61,7 +61,7 @@ describe('three clusters in one folder', () => {
     Promise.all(names.map(async (name) => (await clusterNodes(lab.cli, name))[name]?.version));
 
   test('are built side by side, and each has a context of its own', async () => {
-    const built = await fleet(0, 'up', '--yes');
+    const built = await withOneLogin(lab, names, () => fleet(0, 'up', '--yes'));
     expect(begun(built).sort()).toEqual([...names]);
     expect(await versions()).toEqual([old, old, old]);
     expect((await fleet(0, 'plan')).stdout).toMatch(/canary +no changes/);

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { recordPath } from '../../src/k3s/workloads/facts/rollout-record.ts';
 import { k3sArtifacts, realReleases, testedReleases } from '../fleet/k3s-artifacts.ts';
 import { errorsOf } from './fleet-cli.ts';
-import { clusterNodes, type Lab, notedToken, on, restartServers, startLab } from './lab.ts';
+import { clusterNodes, type Lab, notedToken, on, restartServers, startLab, withOneLogin } from './lab.ts';
 import { onTerminal } from './terminal.ts';
 
 const { first: old, minor: next } = testedReleases;
@@ -35,7 +35,7 @@ describe.skipIf(realReleases() !== undefined)('a server on SQLite and an agent, 
     await on(lab, 'server-1', 'k3s kubectl create namespace made-before');
     await lab.nodes.writeInventory({ k3s_version: next });
     await lab.cli.up();
-    await lab.cli.run(['rotate', 'token', '--yes'], { expect: 0 });
+    await withOneLogin(lab, ['server-1'], () => lab.cli.run(['rotate', 'token', '--yes'], { expect: 0 }));
     token = await notedToken(lab);
     await on(
       lab,
@@ -73,7 +73,7 @@ describe.skipIf(realReleases() !== undefined)('a server on SQLite and an agent, 
     for (const command of [['start'], ['up', '--yes'], ['snapshot', 'restore', '--back', ...confirmed]])
       expect((await lab.cli.run(command, { expect: 1 })).stderr).toContain('error[ROLLBACK_UNFINISHED]');
     await lab.nodes.writeInventory({ k3s_version: next, token });
-    await rollback(0);
+    await withOneLogin(lab, ['server-1', 'agent-1'], () => rollback(0));
     expect(await state()).toEqual([next, next, 'made-after']);
   });
 

@@ -5,7 +5,7 @@ import { armor, Decrypter, Encrypter } from 'age-encryption';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { etcdSnapshot } from '../k3s/snapshots/etcd-snapshot.ts';
 import { endedAs } from './fleet-cli.ts';
-import { clusterNodes, kubectl, type Lab, on, restartServers, startLab } from './lab.ts';
+import { clusterNodes, kubectl, type Lab, on, restartServers, startLab, withOneLogin } from './lab.ts';
 
 /** Snapshots, and restores: interrupted, from an invalid file, and after a permanent loss of the quorum. */
 
@@ -50,7 +50,9 @@ describe('three servers and an agent', () => {
 
   test('save, ls and get, with the token that opens it', async () => {
     await note('kept');
-    const done = await lab.cli.run(['snapshot', 'save', 'nightly'], { expect: 0 });
+    const done = await withOneLogin(lab, ['server-1'], () =>
+      lab.cli.run(['snapshot', 'save', 'nightly'], { expect: 0 }),
+    );
     saved = done.stdout.trim().split('\n').at(-1) ?? '';
     expect(saved).toMatch(/^nightly-server-1-\d+$/);
 
@@ -62,10 +64,12 @@ describe('three servers and an agent', () => {
     expect(refused.code).not.toBe(0);
     expect(refused.stderr).toContain('--passphrase-file');
 
-    await lab.cli.run(['snapshot', 'get', saved, '--to', 'backup', '--no-encrypt'], {
-      env: { FLEET_SNAPSHOT_PASSPHRASE: passphrase },
-      expect: 0,
-    });
+    await withOneLogin(lab, ['server-1'], () =>
+      lab.cli.run(['snapshot', 'get', saved, '--to', 'backup', '--no-encrypt'], {
+        env: { FLEET_SNAPSHOT_PASSPHRASE: passphrase },
+        expect: 0,
+      }),
+    );
     const fetched = path.join(lab.cli.folder, 'backup', saved);
     expect((await stat(fetched)).mode & 0o777).toBe(0o600);
     const there = await on(lab, 'server-1', `sha256sum < /var/lib/rancher/k3s/server/db/snapshots/${saved}`);
@@ -91,7 +95,9 @@ describe('three servers and an agent', () => {
     running.kill('SIGKILL');
     await running.ended;
 
-    const again = await lab.cli.run([...restore, '--output', 'json'], { expect: 0 });
+    const again = await withOneLogin(lab, ['server-1', 'agent-1'], () =>
+      lab.cli.run([...restore, '--output', 'json'], { expect: 0 }),
+    );
     // Databases that were moved already are not moved again, and no snapshot is taken of the incomplete state.
     expect(endedAs(again.events, 'changed')).not.toContain('server-2: Database moved aside');
     expect(await notes()).toEqual(['note-kept']);

@@ -6,7 +6,7 @@ import { history, loadCluster } from '../../src/index.ts';
 import { doneOnce, variant } from '../fleet/variants.ts';
 import { commitOn, gitIn } from '../gitops/since/repository.ts';
 import { type Ended, FleetCli, ofKind } from './fleet-cli.ts';
-import { clusterNodes, doorBefore, kubectl, type Lab, on, startLab } from './lab.ts';
+import { clusterNodes, doorBefore, kubectl, type Lab, on, startLab, withOneLogin } from './lab.ts';
 
 /**
  * `fleet status` says whether people can use what they wanted the cluster for. `fleet drift` reports what people and programs change on the
@@ -76,7 +76,9 @@ describe('status', () => {
   };
 
   test('a fresh cluster is well, and has little to tell', async () => {
-    const { stdout } = await lab.cli.run(['status', '--wait'], { expect: 0 });
+    const { stdout } = await withOneLogin(lab, ['server-1', 'agent-1'], () =>
+      lab.cli.run(['status', '--wait'], { expect: 0 }),
+    );
     expect(stdout).toMatch(/\n\nAPI +https:\/\/\S+:6443 on server-1\n/);
     expect(stdout).not.toMatch(/^Pods/m);
   });
@@ -180,7 +182,7 @@ describe('drift, every night', () => {
   };
 
   test('there is none after up, on a machine without a kubeconfig too', async () => {
-    const drift = await look(0);
+    const drift = await withOneLogin(lab, ['server-1', 'agent-1'], () => look(0));
     expect(drift).toMatchObject({ new: [], known: [], gone: [], errors: [] });
   });
 

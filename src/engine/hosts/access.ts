@@ -6,6 +6,7 @@ import { sh } from '../../core/shell.ts';
 import { ConnectionPool, type PoolOptions } from '../../ssh/connect.ts';
 import type { Become } from '../../ssh/connection.ts';
 import { becomeOf, type ConnectionSettings } from '../../ssh/read-settings.ts';
+import type { SharedLogins } from '../../ssh/shared-logins.ts';
 import { SshConfigFile } from '../../ssh/ssh-config-file.ts';
 import { type ResolveOptions, resolveTarget } from '../../ssh/target.ts';
 import type { Fact } from '../fact.ts';
@@ -21,6 +22,7 @@ export interface AccessOptions extends PoolOptions, ResolveOptions {
   /** For tasks and hosts that become another user, and set no user or no method. */
   readonly become?: Pick<TaskBecome, 'user' | 'method'>;
   readonly signal?: AbortSignal;
+  readonly logins?: SharedLogins | undefined;
 }
 
 export type ConnectionDefaults = Pick<
@@ -49,7 +51,12 @@ export function accessTo(fleet: Fleet, options: AccessOptions): OpenConnection &
     }));
   const isThisMachine = sharesKernel();
   return {
-    connect: async (name) => pool.connect(await resolveTarget(settingsOf(name), resolving), options.signal),
+    async connect(name) {
+      const { logins, signal } = options;
+      const target = await resolveTarget(settingsOf(name), resolving);
+      const logIn = () => pool.connect(target, signal);
+      return logins?.borrow(target, logIn, signal) ?? logIn();
+    },
     becomeOf: (name, task) => becomeFor(settingsOf(name), task, options.become),
     isControlNode: (name) => settingsOf(name).ansible_connection === 'local' || isThisMachine,
     async hasJumpHost(name) {

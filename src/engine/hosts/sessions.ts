@@ -1,7 +1,7 @@
 import { FleetError } from '../../core/errors.ts';
 import { kept, oncePer } from '../../core/once-per.ts';
 import type { Become, Connection } from '../../ssh/connection.ts';
-import { REFUSED_FOR_MS } from '../../ssh/errors.ts';
+import { commandAborted, REFUSED_FOR_MS } from '../../ssh/errors.ts';
 import type { EmitEvent } from '../event.ts';
 import type { Fact } from '../fact.ts';
 import type { Host } from '../fleet.ts';
@@ -43,6 +43,7 @@ export class Sessions {
   readonly #open: OpenConnection;
   readonly #emit: EmitEvent;
   readonly #oneByOne: true | undefined;
+  #isClosed = false;
 
   constructor(open: OpenConnection, emit: EmitEvent, oneByOne?: true) {
     this.#open = open;
@@ -79,6 +80,8 @@ export class Sessions {
    * again.
    */
   async connect(host: string): Promise<Connection> {
+    // A query that was abandoned at Ctrl-C may still go on.
+    if (this.#isClosed) throw commandAborted(host);
     if (this.#unreached.has(host)) throw this.#unreached.get(host);
     const known = this.#connections.get(host);
     if (known !== undefined) return known;
@@ -118,7 +121,13 @@ export class Sessions {
   }
 
   async close(): Promise<void> {
+    this.#isClosed = true;
     for (const ofHost of this.#sessions.values()) for (const { api } of ofHost.values()) api.close();
-    await Promise.allSettled([...this.#connections.values()].map(async (opening) => (await opening).close()));
+    await Promise.allSettled(
+      [...this.#connections.values()].map(async (opening) => {
+        const connection = await opening;
+        await (connection.release?.() ?? connection.close());
+      }),
+    );
   }
 }

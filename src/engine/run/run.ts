@@ -53,6 +53,8 @@ export class Run {
   #lastContext: RunContext | undefined;
   readonly #emit: EmitEvent;
   #sequence = 0;
+  /** From the end of a plan to the first facts of its apply, as during a prompt, a lost connection interrupts nothing. */
+  #isIdle = false;
   readonly #running = new Set<string>();
   /** Previews of later rolling plays, with their clock tick: any action on any host invalidates them. */
   readonly #earlyPreviews = new Map<Play, { readonly previews: EarlyPreviews; readonly tick: number }>();
@@ -72,7 +74,10 @@ export class Run {
     };
     const onAbort = (): void => this.#emit({ kind: 'interrupted', running: [...this.#running] });
     options.signal.addEventListener('abort', onAbort, { once: true });
-    this.#sessions = new Sessions(options.open, this.#emit, options.oneByOne);
+    const emitOfSessions: EmitEvent = (event) => {
+      if (event.kind !== 'host-lost' || !this.#isIdle) this.#emit(event);
+    };
+    this.#sessions = new Sessions(options.open, emitOfSessions, options.oneByOne);
     this.#control = new ControlFacts(this.#sessions.clock, options.oneByOne);
     this.#initialFacts = new InitialFacts(this.#sessions, options, this.id);
   }
@@ -132,6 +137,7 @@ export class Run {
     });
     try {
       await this.#initialFacts.take(context);
+      this.#isIdle = false;
       await authority.observed();
       await this.#playsToTheEnd(context);
     } catch (thrown) {
@@ -161,6 +167,7 @@ export class Run {
       ),
       durationMs: Date.now() - startedAt,
     });
+    this.#isIdle = true;
     return result;
   }
 

@@ -9,7 +9,7 @@ const hostKeyModes = { strict: 'yes', 'accept-new': 'accept-new', off: 'no' } as
 /** How the hosts of an inventory are reached. No connection is opened yet. */
 export async function connectionsTo(
   { fleet, options }: Pick<LoadedCluster, 'fleet' | 'options'>,
-  context: Pick<OperationContext, 'emit'>,
+  context: Pick<OperationContext, 'emit' | 'logins'>,
   {
     remoteUsers,
     becomeUser,
@@ -34,7 +34,7 @@ export async function connectionsTo(
     ansible_connection: connection.type,
     ...passwords,
   };
-  const access = accessTo(fleet, {
+  return accessTo(fleet, {
     hostKeyMode: connection.hostKeyChecking && hostKeyModes[connection.hostKeyChecking],
     defaults: (host) => ({ ...defaults, ansible_user: remoteUsers?.get(host) ?? defaults.ansible_user }),
     become: { user: becomeUser, method: becomeMethod },
@@ -43,6 +43,6 @@ export async function connectionsTo(
     dialTimeoutMs: connection.dialTimeoutMs,
     askSecret: connection.promptPassphrase,
     signal,
+    logins: context.logins,
   });
-  return connection.logins?.through(access) ?? access;
 }

@@ -3,6 +3,7 @@ import { deferred } from '../../core/deferred.ts';
 import type { FleetError, Problem } from '../../core/errors.ts';
 import type { Secret } from '../../core/secret.ts';
 import type { StampedEvent } from '../../engine/event.ts';
+import type { SharedLogins } from '../../ssh/shared-logins.ts';
 
 /** Progress or a warning that belongs to no run. The receiver masks secrets before it shows one. */
 export type OperationNotice =
@@ -33,6 +34,8 @@ export interface OperationContext {
   /** Joins the journals of several clusters: see `invocation` of the event `run-started`. */
   readonly invocation?: string;
   readonly emit: (event: OperationEvent) => void;
+  /** Whoever makes the context closes them. Without them each run has its own connections. */
+  readonly logins?: SharedLogins | undefined;
   readonly confirm?: (request: ConfirmRequest) => Promise<boolean | string>;
   /** Called before each action that may change something. */
   readonly onChange?: () => void;

@@ -18,7 +18,6 @@ import type { Cluster } from '../inventory/cluster.ts';
 import { type K3sNodeView, k3sNode } from '../node/node.ts';
 import type { OperationContext } from './context.ts';
 import { limitMeaningless, type WholeClusterOperation } from './error-codes.ts';
-import type { SharedLogins } from './shared-logins.ts';
 
 /** Which inventory is loaded, and how its hosts are reached. */
 export interface InventoryOptions {
@@ -79,7 +78,6 @@ export interface ConnectionOptions {
   >;
   /** For the passphrase of a private key. */
   readonly promptPassphrase?: AskSecret;
-  readonly logins?: SharedLogins;
 }
 
 /** The options of the planner. */

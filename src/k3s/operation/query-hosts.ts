@@ -51,7 +51,7 @@ interface QueryLogin {
   readonly remoteUsers?: ReadonlyMap<string, string>;
 }
 
-/** Queries all hosts at once, in one round trip each, and disconnects. Changes nothing. @throws Interrupted */
+/** Queries all hosts at once, in one round trip each. Changes nothing. @throws Interrupted */
 export async function queryHosts<
   Facts extends { readonly [Name in keyof Facts]: AnyFact<unknown> | undefined },
 >(
@@ -90,7 +90,7 @@ export function queryEach<Facts extends { readonly [Name in keyof Facts]: AnyFac
   );
 }
 
-/** Queries hosts repeatedly over the same connections: a new one may need a password, or a touch on a security key. @throws Interrupted */
+/** Queries hosts repeatedly over the same shells. @throws Interrupted */
 export async function withHostQueries<Result>(
   loaded: Pick<LoadedCluster, 'fleet' | 'options'>,
   context: OperationContext,

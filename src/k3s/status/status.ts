@@ -13,7 +13,6 @@ import { type LoadedCluster, withConnection } from '../operation/loaded-cluster.
 import { withHostQueries } from '../operation/query-hosts.ts';
 import { maskProblem } from '../operation/quoted-secrets.ts';
 import { planRun } from '../operation/run.ts';
-import { SharedLogins } from '../operation/shared-logins.ts';
 import { type ApiAddress, withProbe } from './api-address.ts';
 import { stillUnhealthy, waitWithoutServer } from './error-codes.ts';
 import type { NotRunning } from './facts/pods.ts';
@@ -87,9 +86,7 @@ export async function clusterStatus(
   const { connection = {}, redactor } = given.options;
   const dialTimeoutMs = connection.dialTimeoutMs ?? connection.timeoutMs ?? statusDialTimeoutMs;
   const { waitMs } = options;
-  // A wait ends the logins that are still pending, so the plan after it has its own.
-  const logins = waitMs === undefined ? new SharedLogins() : undefined;
-  const loaded = { ...given, options: withConnection(given.options, { dialTimeoutMs, logins }) };
+  const loaded = { ...given, options: withConnection(given.options, { dialTimeoutMs }) };
   const observing = withHostQueries(loaded, context, { asRoot: true }, (queries) => {
     const observer = new ClusterObserver(loaded, queries);
     if (waitMs === undefined) return observer.observe();
@@ -103,9 +100,8 @@ export async function clusterStatus(
     const connections = () => connectionsTo(loaded, context);
     return { ...found, api: await withProbe(found.api, unreachable, connections) };
   });
-  // All connections must be closed before either error is thrown.
+  // Both must have ended before either error is thrown.
   await Promise.allSettled([probing, planning]);
-  await logins?.close();
   const [observed, drift] = [await probing, await planning];
   const report = redactor.maskDeep(reportOf(loaded, observed, drift), () => 'own');
   const { missing, errors, nodes, apiAnswers } = report;
