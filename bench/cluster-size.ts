@@ -1,6 +1,6 @@
 /** What a run costs the control node as one cluster grows. Three nodes are real, and the other agents are copies. */
 import type { FakeFleet } from '../test/fleet/nodes.ts';
-import { CopiedAgents } from './copied-agents.ts';
+import { CopiedAgents, copiesStayReady } from './copied-agents.ts';
 import { digits, median, megabytes, seconds, table, times } from './figures.ts';
 import { measure, type Reading, turned } from './measure.ts';
 import type { PackedFleet } from './packed-fleet.ts';
@@ -28,7 +28,7 @@ export async function clusterSize(
 ): Promise<string> {
   await using sides = disposedTogether<Side>(({ nodes }) => nodes);
   for (const [name, packed] of workbench.builds)
-    sides.push({ name, packed, nodes: await runningCluster({ ...workbench, packed }, 3) });
+    sides.push({ name, packed, nodes: await runningCluster({ ...workbench, packed }, 3, copiesStayReady) });
   const rows: string[][] = [];
   let smaller: { readonly count: number; readonly cpuMs: number } | undefined;
   for (const count of counts) {

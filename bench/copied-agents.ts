@@ -1,6 +1,6 @@
 /**
  * Agents by the thousand, for which one machine has no containers. Each is an SSH server on a loopback address that answers as one real
- * agent does, under its own name. The real server is reached through one more, which repeats that agent's Node and token for each copy. Copies can
+ * agent does, under its own name. The API of the real server has that agent's Node and token once more for each copy. Copies can
  * only be queried.
  */
 import { createHash } from 'node:crypto';
@@ -8,13 +8,13 @@ import { once } from 'node:events';
 import { appendFile, readFile, writeFile } from 'node:fs/promises';
 import { type AddressInfo, createServer, type Server as Listener } from 'node:net';
 import path from 'node:path';
-import type { Writable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import pLimit from 'p-limit';
 import ssh2, { type ClientChannel, type ServerChannel } from 'ssh2';
 import { parse, stringify } from 'yaml';
 import { Secret } from '../src/core/secret.ts';
+import { tokenMetadata } from '../src/k3s/facts/agent-tokens.ts';
 import { newOwnToken } from '../src/k3s/rules/bootstrap-token.ts';
 import type { FakeFleet, FakeNode } from '../test/fleet/nodes.ts';
 
@@ -33,6 +33,9 @@ interface Output {
   readonly stderr: string;
 }
 
+/** Inventory variables: the Nodes of copies have no heartbeats. */
+export const copiesStayReady = { extra_service_envs: ['K3S_STANDIN_NODE_GRACE_SECONDS=86400'] };
+
 /** After this time the original is queried again, so that the clocks of the copies stay right. */
 const answersLastMs = 2000;
 
@@ -45,6 +48,7 @@ export class CopiedAgents implements AsyncDisposable {
   readonly #clients: ssh2.Client[] = [];
   readonly #ports = new Map<string, number>();
   readonly #answers = new Map<string, { readonly at: number; readonly output: Promise<Output> }>();
+  #deleteObjects: (() => Promise<unknown>) | undefined;
 
   /** sshd allows ten sessions on a connection. */
   readonly #inTurn = pLimit(4);
@@ -59,8 +63,6 @@ export class CopiedAgents implements AsyncDisposable {
   static async start(nodes: FakeFleet, hosts: number): Promise<CopiedAgents> {
     const [server, agent] = [nodes.servers[0], nodes.agents.at(-1)];
     if (server === undefined || agent === undefined) throw new Error('copies need a server and an agent');
-    // Without curl, fleet lists the Nodes as it does in a large cluster: by kubectl, one on each line.
-    await nodes.exec(server, 'rm -f /usr/bin/curl');
     const { stdout } = await nodes.exec(
       agent,
       'cat /etc/machine-id /sys/class/net/eth0/address /etc/systemd/system/k3s-agent.service.env',
@@ -70,9 +72,7 @@ export class CopiedAgents implements AsyncDisposable {
     const copies = Array.from({ length: hosts - nodes.nodes.length }, (_, index) => copyNumber(index + 1));
     const agents = new CopiedAgents(nodes, { ...agent, machineId, mac, token }, copies);
     const [toServer, toAgent] = [await agents.#connect(server), await agents.#connect(agent)];
-    await agents.#listen(server.name, '127.0.0.1', (command, channel) =>
-      agents.#relay(toServer, command, channel),
-    );
+    await agents.#addObjects(toServer);
     for (const copy of copies)
       await agents.#listen(copy.name, copy.address, (command, channel) =>
         agents.#answer(toAgent, copy, command, channel),
@@ -82,14 +82,8 @@ export class CopiedAgents implements AsyncDisposable {
 
   /** Returns the path of an inventory with the real nodes and the copies. */
   async writeInventory(hostVars: Readonly<Record<string, object>> = {}): Promise<string> {
-    const [server] = this.nodes.servers as [FakeNode];
     const inventory = parse(this.nodes.inventoryText());
-    const { server: servers, agent: agents } = inventory.k3s_cluster.children;
-    // Another `ansible_host` would change the server's certificate.
-    Object.assign(servers.hosts[server.name], {
-      ansible_port: this.#ports.get(server.name),
-      ansible_ssh_extra_args: '-o HostName=127.0.0.1',
-    });
+    const agents = inventory.k3s_cluster.children.agent;
     for (const { name, address } of this.copies)
       agents.hosts[name] = { ansible_host: address, ansible_port: this.#ports.get(name) };
     for (const [name, own] of Object.entries(hostVars)) Object.assign(agents.hosts[name], own);
@@ -99,6 +93,7 @@ export class CopiedAgents implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    await this.#deleteObjects?.();
     for (const client of this.#clients) client.end();
     await Promise.all(this.#listeners.map((listener) => once(listener.close(), 'close')));
   }
@@ -133,30 +128,19 @@ export class CopiedAgents implements AsyncDisposable {
     await appendFile(this.nodes.knownHostsFile, `[${address}]:${port} ${this.#hostKey.public}\n`);
   }
 
-  async #relay(server: ssh2.Client, command: string, channel: ServerChannel): Promise<void> {
-    const real = await exec(server, command);
-    channel.pipe(real);
-    // If both streams of an ssh2 channel wait for its window, only one of them continues.
-    const inTurn = pLimit(1);
-    const send = (stream: Writable, words: string | Buffer): Promise<unknown> =>
-      inTurn(() => new Promise((written) => stream.write(words, written)));
-    real.stderr.on('data', (chunk: Buffer) => void send(channel.stderr, chunk));
-    let unfinished = '';
-    real.setEncoding('utf8').on('data', (chunk: string) => {
-      const lines = `${unfinished}${chunk}`.split('\n');
-      unfinished = lines.pop() ?? '';
-      if (lines.length > 0) void send(channel, lines.map((line) => this.#withCopies(`${line}\n`)).join(''));
-    });
-    const [code] = await once(real, 'close');
-    await inTurn(() => {});
-    channel.exit(code ?? 0);
-    channel.end(unfinished);
-  }
-
-  #withCopies(line: string): string {
-    const { original } = this;
-    if (!line.startsWith(`${original.name}\t`) && !line.includes(listedToken(original))) return line;
-    return line + this.copies.map((copy) => renamed(line, original, copy)).join('');
+  async #addObjects(server: ssh2.Client): Promise<void> {
+    const { original, copies } = this;
+    if (copies.length === 0) return;
+    const node = JSON.parse(await kubectl(server, `get node ${original.name} -o json`));
+    const { name, labels, annotations } = node.metadata;
+    const nodeText = JSON.stringify({ ...node, metadata: { name, labels, annotations } });
+    const items = copies.flatMap((copy) => [
+      JSON.parse(renamed(nodeText, original, copy)),
+      ...(original.token === '' ? [] : [tokenSecretOf(copy)]),
+    ]);
+    const list = JSON.stringify({ apiVersion: 'v1', kind: 'List', items });
+    await kubectl(server, 'create -f -', list);
+    this.#deleteObjects = () => kubectl(server, 'delete --wait=false -f -', list);
   }
 
   async #answer(agent: ssh2.Client, copy: Identity, command: string, channel: ServerChannel): Promise<void> {
@@ -204,14 +188,17 @@ function copyNumber(number: number): Identity {
   return { name, address, machineId, mac, token: newOwnToken(new Secret('bench'), name).reveal() };
 }
 
-/** How a line in the server's list of tokens begins: see `agentTokens`. */
-function listedToken({ token }: Identity): string {
-  return `"1 ${token.slice(0, 6)} `;
+/** fleet reads only its metadata. */
+function tokenSecretOf({ token, name }: Identity): object {
+  return {
+    apiVersion: 'v1',
+    kind: 'Secret',
+    metadata: tokenMetadata({ id: token.slice(0, 6), node: name, host: name }),
+  };
 }
 
 function renamed(words: string, from: Identity, to: Identity): string {
   return (from.token === '' ? words : words.replaceAll(from.token, to.token))
-    .replaceAll(listedToken(from), listedToken(to))
     .replaceAll(from.name, to.name)
     .replaceAll(from.address, to.address)
     .replaceAll(from.machineId, to.machineId)
@@ -220,6 +207,18 @@ function renamed(words: string, from: Identity, to: Identity): string {
 
 function exec(client: ssh2.Client, command: string): Promise<ClientChannel> {
   return promisify<string, ClientChannel>(client.exec.bind(client))(command);
+}
+
+async function kubectl(server: ssh2.Client, words: string, input = ''): Promise<string> {
+  const channel = await exec(server, `sudo k3s kubectl ${words}`);
+  channel.end(input);
+  const [stdout, stderr, [code]] = await Promise.all([
+    text(channel),
+    text(channel.stderr),
+    once(channel, 'exit'),
+  ]);
+  if (code !== 0) throw new Error(`kubectl ${words}: ${stderr}`);
+  return stdout;
 }
 
 async function runAsRoot(client: ssh2.Client, script: string): Promise<Output> {

@@ -13,13 +13,18 @@ export const withoutAddons = 'disable: [traefik, servicelb, metrics-server, loca
 export async function nodesForCluster(
   { folder }: Workbench,
   count: number,
-  { servers = 1, ...more }: Pick<NodesWanted, 'ansible' | 'mounts'> & { readonly servers?: number } = {},
+  {
+    servers = 1,
+    vars: moreVars,
+    ...more
+  }: Pick<NodesWanted, 'ansible' | 'mounts' | 'vars'> & { readonly servers?: number } = {},
 ): Promise<FakeFleet> {
   const vars = {
     airgap_dir: await airgapFolder(await k3sArtifacts(), defaultK3sVersion),
     server_config_yaml: withoutAddons,
     kubeconfig: path.join(folder, `kubeconfig-${Date.now()}`),
     cluster_context: 'bench',
+    ...moreVars,
   };
   return startNodes({ servers, agents: count - servers, vars, ...more });
 }
@@ -36,9 +41,13 @@ export function fleetUp(
   return { argv: ['node', packed.entry, 'up', '--yes', '-i', inventoryPath], cwd: directory };
 }
 
-export async function runningCluster(workbench: Workbench, count: number): Promise<FakeFleet> {
+export async function runningCluster(
+  workbench: Workbench,
+  count: number,
+  vars: NodesWanted['vars'] = {},
+): Promise<FakeFleet> {
   process.stderr.write(`bench: a cluster of ${count} nodes\n`);
-  const nodes = await nodesForCluster(workbench, count);
+  const nodes = await nodesForCluster(workbench, count, { vars });
   try {
     // The second run records that the add-ons have started. Until then each plan looks at their pods.
     for (let run = 0; run < 2; run += 1) outcomeOf('fleet', await measure(fleetUp(workbench, nodes)));
