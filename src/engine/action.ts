@@ -47,10 +47,21 @@ export interface Run {
   readonly deletesData?: readonly string[];
   /** For a script that continues after a loss: finds that loss in its output. */
   readonly warningIn?: (answer: Answer) => DeclaredProblem | undefined;
+  /** What follows a non-zero exit, on the same host. */
+  readonly onFailure?: AfterFailure;
   /** See `plural` of a danger. */
   readonly plural?: string;
   /** It only serves another action of its change, so plans that differ in it are equal. */
   readonly isPreparation?: true;
+}
+
+interface AfterFailure {
+  /** Takes back the requests that have prepared the script. */
+  readonly undo: ApiWrites;
+  /** Read before that. */
+  readonly evidence: AnyFact<readonly string[]>;
+  /** Returns the text of the error, instead of the script's stderr. */
+  readonly explain: (stderr: string, evidence: readonly string[], isUndone: boolean) => string;
 }
 
 /**
@@ -229,6 +240,8 @@ export interface Wait {
   readonly delay?: DelayWatch | undefined;
   /** Takes back what `retry` has done. It runs if the wait fails or is interrupted. */
   readonly undo?: ShellScript | ApiWrites | undefined;
+  /** Precedes `undo`, and no interruption ends it. If it fails, its own `undo` runs instead. */
+  readonly beforeUndo?: Wait | undefined;
   /** At the deadline the work continues instead of failing. */
   readonly isOptional?: boolean | undefined;
   /** For a wait whose `retry` is its purpose: plans show and compare it like a `run` with this `what`. */

@@ -1,7 +1,7 @@
 import type { ApiConnection } from './api-connection.ts';
 import { ApiFailure } from './api-failure.ts';
 import { withQuery } from './api-object.ts';
-import { type ApiWrite, sendWrite } from './api-write.ts';
+import { type ApiWrite, asDryRun, sendWrite } from './api-write.ts';
 import { acceptOf, type Collection, getJson, listInPages } from './collection.ts';
 import { Watch } from './watch.ts';
 
@@ -88,12 +88,6 @@ export class ApiReader {
     );
     return this.#probe;
   }
-}
-
-/** With DeleteOptions in its body, the API ignores the query of a deletion. */
-function asDryRun(write: ApiWrite): ApiWrite {
-  const body = write.method === 'DELETE' ? { ...write.body, dryRun: ['All'] } : write.body;
-  return { ...write, path: withQuery(write.path, { dryRun: 'All' }), body };
 }
 
 function unlessNotFound(error: unknown): undefined {

@@ -1,6 +1,7 @@
 import { jsonOf, Redactor, reveal, secretsIn } from '../core/secret.ts';
 import type { ApiConnection } from './api-connection.ts';
 import { ApiFailure } from './api-failure.ts';
+import { withQuery } from './api-object.ts';
 
 /** One request that changes the cluster. It is data, so that a plan can hold it. */
 export interface ApiWrite {
@@ -51,6 +52,12 @@ export function deletion(
 ): ApiWrite {
   const body = { apiVersion: 'v1', kind: 'DeleteOptions', propagationPolicy: 'Background', preconditions };
   return { method: 'DELETE', path, body, tolerates: [404] };
+}
+
+/** With DeleteOptions in its body, the API ignores the query of a deletion. */
+export function asDryRun(write: ApiWrite): ApiWrite {
+  const body = write.method === 'DELETE' ? { ...write.body, dryRun: ['All'] } : write.body;
+  return { ...write, path: withQuery(write.path, { dryRun: 'All' }), body };
 }
 
 export function hasFailed({ write: { tolerates = [] }, failure }: WriteResult): boolean {

@@ -1,7 +1,7 @@
 /** Kubernetes' own API server, scheduler and controller manager with etcd, from conda-forge. There are no kubelets. */
-import { type ChildProcess, spawn } from 'node:child_process';
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { generateKeyPairSync, randomUUID } from 'node:crypto';
-import { closeSync, openSync } from 'node:fs';
+import { closeSync, openSync, readFileSync } from 'node:fs';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import type { IncomingMessage } from 'node:http';
 import { Agent, request } from 'node:https';
@@ -13,6 +13,7 @@ import { retry } from '../../src/core/retry.ts';
 import { freePort } from '../ssh/sshd.ts';
 import { untilEnded } from './awaited.ts';
 import { condaEnvironment } from './conda-forge.ts';
+import { provideProgram } from './machine.ts';
 
 const version = process.env.FLEET_TEST_KUBERNETES ?? '1.34';
 
@@ -27,7 +28,7 @@ export type ApiObject = any;
 export class ControlPlane {
   readonly #programs: ChildProcess[] = [];
   readonly #agent = new Agent({ keepAlive: true, rejectUnauthorized: false });
-  readonly #tokens = { admin: randomUUID(), audited: randomUUID() };
+  readonly #token = randomUUID();
 
   private constructor(
     private readonly folder: string,
@@ -51,12 +52,15 @@ export class ControlPlane {
   }
 
   async #start(bin: string, address: string, port: number): Promise<void> {
+    await provideProgram('openssl', 'openssl', 'Node makes keys, but no certificates');
+    // One certificate is that of the server, that of the user `audited`, and the authority of both.
+    const request = `req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout tls.key -out tls.crt
+      -subj /O=system:masters/CN=audited -addext subjectAltName=IP:${address}`;
+    execFileSync('openssl', request.split(/\s+/), { cwd: this.folder, stdio: 'pipe' });
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
     const files = {
       key: privateKey.export({ type: 'sec1', format: 'pem' }),
-      tokens: Object.entries(this.#tokens)
-        .map(([user, token]) => `${token},${user},${user},system:masters\n`)
-        .join(''),
+      tokens: `${this.#token},admin,admin,system:masters\n`,
       kubeconfig: this.kubeconfig('admin'),
       policy: JSON.stringify({
         apiVersion: 'audit.k8s.io/v1',
@@ -81,7 +85,8 @@ export class ControlPlane {
     );
     run(
       'kube-apiserver',
-      `--etcd-servers=${etcd} --bind-address=${address} --advertise-address=${address} --secure-port=${port} --cert-dir=certs
+      `--etcd-servers=${etcd} --bind-address=${address} --advertise-address=${address} --secure-port=${port}
+      --tls-cert-file=tls.crt --tls-private-key-file=tls.key --client-ca-file=tls.crt
       --endpoint-reconciler-type=none --service-cluster-ip-range=10.43.0.0/16 --token-auth-file=tokens
       --service-account-key-file=key --service-account-signing-key-file=key --service-account-issuer=https://kubernetes.invalid
       --disable-admission-plugins=ServiceAccount,TaintNodesByCondition,StorageObjectInUseProtection
@@ -105,13 +110,22 @@ export class ControlPlane {
 
   /** The requests of the user `audited` are recorded. */
   kubeconfig(user: 'admin' | 'audited'): string {
+    const [certificate, key] = ['crt', 'key'].map((type) =>
+      readFileSync(path.join(this.folder, `tls.${type}`), 'base64'),
+    );
+    const login =
+      user === 'admin'
+        ? { token: this.#token }
+        : { 'client-certificate-data': certificate, 'client-key-data': key };
     return JSON.stringify({
       apiVersion: 'v1',
       kind: 'Config',
       'current-context': 'test',
       contexts: [{ name: 'test', context: { cluster: 'test', user } }],
-      clusters: [{ name: 'test', cluster: { server: this.server, 'insecure-skip-tls-verify': true } }],
-      users: [{ name: user, user: { token: this.#tokens[user] } }],
+      clusters: [
+        { name: 'test', cluster: { server: this.server, 'certificate-authority-data': certificate } },
+      ],
+      users: [{ name: user, user: login }],
     });
   }
 
@@ -144,7 +158,7 @@ export class ControlPlane {
   #open(method: string, url: string, body?: object): Promise<IncomingMessage> {
     const data = body === undefined ? '' : JSON.stringify(body);
     const headers = {
-      authorization: `Bearer ${this.#tokens.admin}`,
+      authorization: `Bearer ${this.#token}`,
       'content-type': method === 'PATCH' ? 'application/merge-patch+json' : 'application/json',
       'content-length': Buffer.byteLength(data),
     };

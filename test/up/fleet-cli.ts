@@ -29,6 +29,8 @@ export interface CliOptions {
   readonly env?: NodeJS.ProcessEnv;
   /** An inventory other than that of the nodes; null for a command without one. */
   readonly inventory?: string | null;
+  /** The script of another build of fleet. */
+  readonly command?: string | undefined;
 }
 
 /** Commands whose `--output json` prints one event per line; the others print one document. */
@@ -253,7 +255,8 @@ export class FleetCli {
 
   /** Starts a command in a new process, for a test that watches it or sends it signals. */
   start(args: readonly string[], options: CliOptions = {}): FleetProcess {
-    const child = spawn(process.execPath, [inject('fleetCommand'), ...this.#argv(args, options)], {
+    const { command = inject('fleetCommand') } = options;
+    const child = spawn(process.execPath, [command, ...this.#argv(args, options)], {
       ...this.#settings(options),
       stdio: ['ignore', 'pipe', 'pipe'],
     });
@@ -282,7 +285,7 @@ export class FleetCli {
 
   /** Runs a command to its end. @throws with its output, if the exit code is not the expected one */
   async run(args: readonly string[], options: CliOptions & { expect?: number } = {}): Promise<Ended> {
-    const ended = await (reusesProcess
+    const ended = await (reusesProcess && options.command === undefined
       ? this.#runInReusedProcess(args, options)
       : this.start(args, options).ended);
     if (options.expect !== undefined && ended.code !== options.expect) {

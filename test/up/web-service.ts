@@ -70,10 +70,10 @@ export interface Attempt {
   readonly failure: string | undefined;
 }
 
-/** Sends ten requests a second, each on a new connection and without a retry. */
+/** Sends requests, each on a new connection and without a retry. */
 export class WebClient {
   readonly #attempts: Promise<Attempt>[] = [];
-  readonly #timer = setInterval(() => this.#attempts.push(this.#request()), 100).unref();
+  readonly #timer: NodeJS.Timeout;
 
   /**
    * @param via the node whose port is used. It may be changed, as a load balancer would before that node reboots
@@ -82,7 +82,11 @@ export class WebClient {
   constructor(
     public via: FakeNode,
     readonly ingressHost?: string,
-  ) {}
+    private readonly port = nodePort,
+    everyMs = 100,
+  ) {
+    this.#timer = setInterval(() => this.#attempts.push(this.#request()), everyMs).unref();
+  }
 
   async stop(): Promise<{ readonly sent: number; readonly failed: number; readonly attempts: Attempt[] }> {
     clearInterval(this.#timer);
@@ -94,7 +98,7 @@ export class WebClient {
   #request(): Promise<Attempt> {
     const began = { node: this.via.name, at: Date.now() };
     const host = this.ingressHost;
-    const target = host === undefined ? { port: nodePort } : { port: 80, headers: { host } };
+    const target = host === undefined ? { port: this.port } : { port: 80, headers: { host } };
     return new Promise((resolve) => {
       const options = { ...target, agent: false, signal: AbortSignal.timeout(3000) };
       get(`http://${this.via.address}/index.html`, options, (response) => {

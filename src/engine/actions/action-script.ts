@@ -20,11 +20,14 @@ function temporaryBeside(path: string): string {
 const cleanupTrap: ShellScript = raw(`trap 'rm -f -- "$temporary"' EXIT; trap 'exit 1' HUP INT PIPE TERM`);
 
 /** The actions that are one script each on the step's own host. */
-export type ScriptedAction = (Run & { readonly host?: undefined }) | Write | Remove;
+export type ScriptedAction =
+  | (Run & { readonly host?: undefined; readonly onFailure?: undefined })
+  | Write
+  | Remove;
 
 export function isScripted(action: Action): action is ScriptedAction {
   return (
-    (action.kind === 'run' && action.host === undefined) ||
+    (action.kind === 'run' && action.host === undefined && action.onFailure === undefined) ||
     action.kind === 'write' ||
     action.kind === 'remove'
   );

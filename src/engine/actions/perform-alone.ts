@@ -1,11 +1,12 @@
 import { FleetError } from '../../core/errors.ts';
 import { scaled } from '../../core/timeout-factor.ts';
+import { hasFailed } from '../../kubernetes/api-write.ts';
 import type { Answer } from '../../ssh/connection.ts';
 import type { Action, Request, Run, Upload } from '../action.ts';
 import { isShellFact } from '../fact.ts';
 import { storeWaitResult, waitUntilHolds } from '../facts/wait.ts';
 import { controlNode } from '../hosts/action-clock.ts';
-import type { Known } from '../hosts/fact-store.ts';
+import { type Known, valueIn } from '../hosts/fact-store.ts';
 import type { HostSession } from '../hosts/host-session.ts';
 import { interrupted, pause } from '../hosts/interruption.ts';
 import { checksumIn, fetchText, fetchVerified, releaseAlternative } from '../http/download.ts';
@@ -122,9 +123,27 @@ export async function performAlone(
         locks.act(other, scriptOf(action, {}, ''), runDeadlineMs, handover).finally(ended),
         other.host,
       );
-      if (answer.code !== 0 && action.anyExit !== true) throw commandFailed(action, answer);
+      if (answer.code === 0 || action.anyExit === true) return;
+      const stderr = await afterFailure(action, answer.stderr, other, locks);
+      other.clock.acted([other.host]);
+      throw commandFailed(action, { ...answer, stderr });
     }
   }
+}
+
+/** @returns the text of the error */
+async function afterFailure(
+  { onFailure }: Run,
+  stderr: string,
+  session: HostSession,
+  locks: PerformContext['locks'],
+): Promise<string> {
+  if (onFailure === undefined) return stderr;
+  const { undo, evidence, explain } = onFailure;
+  const lines = valueIn<readonly string[]>((await session.ask([evidence])).get(evidence.key));
+  // The script's own error is the more useful one.
+  const results = await sendWrites(locks, session, undo).catch(() => undefined);
+  return explain(stderr, lines ?? [], results?.some(hasFailed) === false);
 }
 
 /** The action without the fields that only save a query or a transfer. */

@@ -49,8 +49,14 @@ export async function waitUntilHolds(
   try {
     return await pollUntilHolds(wait, session, signal, onReason, act, ask);
   } catch (error) {
-    // The wait's own error is the more useful one.
-    if (wait.undo !== undefined) await carryOut(wait.undo, act).catch(() => {});
+    const undo = async ({ beforeUndo, undo }: Wait): Promise<void> => {
+      if (beforeUndo !== undefined)
+        await waitUntilHolds(beforeUndo, session, new AbortController().signal, onReason, act, ask);
+      if (undo !== undefined) await carryOut(undo, act);
+    };
+    // The wait's own error is the more useful one. A host that is lost would only be waited for again.
+    if (!(error instanceof FleetError && isUnreachable(error, session.host)))
+      await undo(wait).catch(() => {});
     throw error;
   }
 }

@@ -14,7 +14,7 @@ import { nodeCheckFailed, workloadsUnchecked } from '../workloads/error-codes.ts
 import { forecastOf, nodesServing } from '../workloads/forecast.ts';
 import { changedNodes, isOnlyReverted, whyNotChange } from '../workloads/gate-state.ts';
 import { canTake } from '../workloads/placement.ts';
-import { surgingPod } from '../workloads/surge.ts';
+import { surgingPod } from '../workloads/surging-pod.ts';
 import type { WorkloadGate } from '../workloads/workload-gate.ts';
 import { availablePods, type Workload, type WorkloadState } from '../workloads/workload-state.ts';
 import { changesIn, disruptionsIn, downNodes } from './disruptions.ts';

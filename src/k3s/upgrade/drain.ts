@@ -1,5 +1,5 @@
 import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
-import type { Run } from '../../engine/action.ts';
+import type { Action } from '../../engine/action.ts';
 import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import { askEach } from '../../engine/fact.ts';
 import { toTheNode } from '../../engine/phrase.ts';
@@ -8,7 +8,7 @@ import { type BarePod, barePods } from '../facts/bare-pods.ts';
 import type { InUse } from '../facts/in-use.ts';
 import { type K3sNode, unfinishedMove } from '../facts/nodes.ts';
 import { withNode } from '../node/cluster-nodes.ts';
-import { ownsCordon, uncordonScript } from '../node/drain-script.ts';
+import { ownsCordon, uncordon } from '../node/cordon.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { type K3sNodeView, k3sNode } from '../node/node.ts';
 import { ownersOf, whyNotOwnNode } from '../node/node-owner.ts';
@@ -19,6 +19,7 @@ import { unitName } from '../rules/paths.ts';
 import { compareVersions, type K3sVersion, parseVersion } from '../rules/version.ts';
 import { drainActions, drainImpact } from '../workloads/drain.ts';
 import { newestRecord, type RecordReading, rolloutRecord } from '../workloads/facts/rollout-record.ts';
+import { putBackWait } from '../workloads/put-back.ts';
 import { drainDeletesPods, drainNeedsServer } from './error-codes.ts';
 
 const args = argumentsOf([], {
@@ -164,7 +165,7 @@ export const k3sUncordonStep = nodeStep<ObservedNodes>({
   nodeEffect: 'live',
   k3s: { report: { partOf: 'wave' }, isDocumented: true },
   summary:
-    'If fleet cordoned the node, in this run or in an interrupted one, the node accepts pods again, and pods that its drain has released return to their ReplicaSets. A node that somebody else cordoned stays cordoned.',
+    'If fleet cordoned the node, in this run or in an interrupted one, the node accepts pods again, and each pod that its drain has released hands over to its replacement, or returns to its ReplicaSet. A node that somebody else cordoned stays cordoned.',
   does: toTheNode('uncordon'),
   alters: ['nodes'],
   look: (node) => askNodes(node),
@@ -187,7 +188,8 @@ export const k3sUncordonStep = nodeStep<ObservedNodes>({
     const [first, ...more] = [...(isMarked ? [own] : []), ...pruned];
     if (first === undefined)
       return unchanged(own.unschedulable ? 'somebody else cordoned it' : 'it accepts pods');
-    const uncordon = (one: K3sNode): Run => uncordonAction(one, server === host.name ? undefined : server);
+    const actionsFor = (one: K3sNode): readonly [Action, ...Action[]] =>
+      uncordonActions(one, server === host.name ? undefined : server, host.name);
     const nodes = [first, ...more].reduce(
       (known, one) =>
         withNode(known, {
@@ -200,21 +202,27 @@ export const k3sUncordonStep = nodeStep<ObservedNodes>({
     );
     return change(
       first.cordonedByFleet ? `fleet cordoned ${first.name}` : `${first.name} is marked as drained`,
-      [uncordon(first), ...more.map(uncordon)],
+      [...actionsFor(first), ...more.flatMap(actionsFor)],
       { does: cleanUpPhrase(first, name), after: { nodes } },
     );
   },
 });
 
-function uncordonAction({ name, cordonedByFleet }: K3sNode, server: string | undefined): Run {
-  return {
-    kind: 'run',
+function uncordonActions(
+  { name, cordonedByFleet, drainedFor }: K3sNode,
+  server: string | undefined,
+  about: string,
+): readonly [Action, ...Action[]] {
+  const request: Action = {
+    kind: 'request',
     what: cordonedByFleet ? `uncordon ${name}` : `remove the drain mark from ${name}`,
     subject: dangerSubject(cordonedByFleet ? 'node-uncordon' : 'drain-annotation', name),
     host: server,
-    deadlineMs: 120_000,
-    script: uncordonScript(name, cordonedByFleet),
+    writes: [uncordon(name, cordonedByFleet)],
   };
+  return drainedFor === unfinishedMove
+    ? [putBackWait(name, cordonedByFleet, { server, about }), request]
+    : [request];
 }
 
 /** `undefined` if the step's own phrase fits. */

@@ -1,17 +1,13 @@
 import { awakeMs } from '../../core/awake-clock.ts';
 import type { DeclaredProblem } from '../../core/declare-error.ts';
-import type { ShellScript } from '../../core/shell.ts';
 import { type Delay, type Wait, waitUntil } from '../../engine/action.ts';
 import type { AnyFact } from '../../engine/fact.ts';
 import type { ApiWrites, WriteResult } from '../../kubernetes/api-write.ts';
-import type { Answer } from '../../ssh/connection.ts';
 
 export interface Poll<Reading> {
   readonly reading: Reading;
   /** Since the first poll. */
   readonly elapsedS: number;
-  /** The output of the last decision's script. */
-  readonly answer?: Answer | undefined;
   /** Of the last decision's writes. One that is missing was not sent. */
   readonly results?: readonly WriteResult[] | undefined;
   /** While there is one, a pod that does not start is no evidence. */
@@ -22,8 +18,6 @@ export interface Poll<Reading> {
 export interface Decision<State> {
   readonly state: State;
   readonly waitsFor?: string | undefined;
-  /** Runs before the next poll. */
-  readonly script?: ShellScript | undefined;
   /** Sent before the next poll. */
   readonly writes?: ApiWrites | undefined;
   /** The deadline starts again whenever this number grows. */
@@ -34,7 +28,10 @@ export interface Decision<State> {
 }
 
 interface Controller<State, Reading>
-  extends Pick<Wait, 'what' | 'host' | 'actsOn' | 'deadlineMs' | 'undo' | 'isOptional' | 'delay'> {
+  extends Pick<
+    Wait,
+    'what' | 'host' | 'actsOn' | 'deadlineMs' | 'undo' | 'beforeUndo' | 'isOptional' | 'delay'
+  > {
   readonly fact: AnyFact<Reading>;
   /** The host that its errors name: the server that is polled is not their cause. */
   readonly about: string;
@@ -53,7 +50,6 @@ export function controlledWait<State, Reading>({
   ...wait
 }: Controller<State, Reading>): Wait {
   let last: Decision<State> = { state: initial };
-  let answer: Answer | undefined;
   let results: readonly WriteResult[] | undefined;
   let startedAtMs: number | undefined;
   return waitUntil({
@@ -62,18 +58,14 @@ export function controlledWait<State, Reading>({
     holds: (reading) => {
       startedAtMs ??= awakeMs();
       const elapsedS = (awakeMs() - startedAtMs) / 1000;
-      last = decide(last.state, { reading, answer, results, elapsedS, delay: wait.delay?.current });
-      answer = undefined;
+      last = decide(last.state, { reading, results, elapsedS, delay: wait.delay?.current });
       results = undefined;
       return last.failure?.message ?? last.waitsFor ?? true;
     },
     hopeless: () => last.failure?.message,
-    retry: () => last.script ?? last.writes,
+    retry: () => last.writes,
     written: (sent) => {
       results = sent;
-    },
-    retried: (output) => {
-      answer = output;
     },
     progress: () => last.progress ?? 0,
     nextPollInMs: () => last.nextPollInMs,

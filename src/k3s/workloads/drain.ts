@@ -3,9 +3,11 @@ import { dangerSubject } from '../../engine/danger.ts';
 import type { ShortDiff } from '../../engine/diff.ts';
 import { type ApiFact, askEach } from '../../engine/fact.ts';
 import { type Impact, type ImpactCheck, impactCheck } from '../../engine/impact.ts';
+import type { ApiWrite } from '../../kubernetes/api-write.ts';
 import type { K3sNode } from '../facts/nodes.ts';
 import { firstServerOf, type ServerAnswer } from '../node/cluster-nodes.ts';
-import { drainAction, forRemoval, ownsCordon, uncordonScript } from '../node/drain-script.ts';
+import { cordon, forRemoval, markDrained, ownsCordon, uncordon } from '../node/cordon.ts';
+import { drainAction } from '../node/drain-script.ts';
 import { importsInCluster } from '../node/import-watch.ts';
 import type { K3sNodeView } from '../node/node.ts';
 import { controlledWait } from './controlled-wait.ts';
@@ -13,15 +15,18 @@ import { hasLeader, type Lease, withLease } from './controller-manager.ts';
 import { budgetBlocksDrain, drainStopped, workloadsUnreadable, workloadUnavailable } from './error-codes.ts';
 import { dryRunFact, evictionObstacles, podGroups } from './evictions.ts';
 import type { OpenRollout } from './facts/rollout-record.ts';
+import { withServingPods } from './facts/serving-pods.ts';
 import { type WorkloadReading, workloadsFact } from './facts/workloads.ts';
 import { lossesOfRemoval, movesOfRemoval, type Removal, warningOf } from './forecast.ts';
-import { awaitReplicas, type Move, moveReplicas, notMoved } from './move-replicas.ts';
+import { awaitReplicas, moveReplicas, notMoved } from './move-replicas.ts';
+import { putBackWait } from './put-back.ts';
+import type { Move } from './turns.ts';
 import { titleOf, type WorkloadState, withoutSurge } from './workload-state.ts';
 
 /** The drain of every step: before an upgrade, a reboot, a change of role and a removal. */
 
 interface Drain {
-  /** See `drainScript`. */
+  /** See `markDrained`. */
   readonly purpose: string;
   /** Default: the step's host. */
   readonly server: string | undefined;
@@ -37,13 +42,29 @@ export function drainActions(
   node: K3sNode,
   { purpose, server, rollout, leaving, waitsForNothing }: Drain,
 ): readonly [Action, ...Action[]] {
-  const drain = drainAction(view, node, purpose, server);
+  const { name } = node;
+  const putBack = putBackWait(name, ownsCordon(node), { server, about: view.host });
+  const request = (what: string, write: ApiWrite): Action => ({
+    kind: 'request',
+    what,
+    host: server,
+    writes: [write],
+    isPreparation: true,
+  });
+  const evictions = [
+    putBack,
+    drainAction(view, node, server),
+    request(`mark ${name} as drained`, markDrained(name, purpose)),
+  ] as const;
+  const drain: readonly [Action, ...Action[]] = ownsCordon(node)
+    ? [request(`cordon ${name}`, cordon(name)), ...evictions]
+    : evictions;
   const { workloadGate, workloadTimeoutS } = firstServerOf(view).settings;
-  if (!workloadGate || waitsForNothing) return [drain];
+  if (!workloadGate || waitsForNothing) return drain;
   const ofWave = rollout?.changed.includes(view.host) === true ? rollout : undefined;
   const { drainDeleteEmptyDir } = view.settings;
   const move: Move = {
-    node: node.name,
+    node: name,
     workloadTimeoutS,
     drainDeleteEmptyDir,
     rollout,
@@ -56,7 +77,8 @@ export function drainActions(
     fact: drainedWorkloads(view),
     deadlineMs: workloadTimeoutS * 1000,
     delay: importsInCluster(view),
-    undo: uncordonScript(node.name, ownsCordon(node)),
+    beforeUndo: putBack,
+    undo: [uncordon(name, ownsCordon(node))],
     timedOut: (waited: string) =>
       ofWave === undefined
         ? drainStopped({ waited })
@@ -66,35 +88,34 @@ export function drainActions(
             upgrade: ofWave.upgrade,
           }),
   };
-  // If the workloads could never be listed, the run has warned, and there is no baseline to wait for.
-  let hasBaseline = false;
   let firstLease: Lease | undefined;
   let isLed = false;
   const moved = controlledWait({
     ...wait,
-    fact: withLease(wait.fact),
-    what: `replicas to leave ${node.name} one at a time`,
+    fact: withLease(withServingPods(wait.fact)),
+    what: `replicas to leave ${name} one at a time`,
     isOptional: ofWave?.goesBack,
     initial: notMoved,
     decide: (state, poll) => {
-      firstLease ??= poll.reading.lease;
-      isLed ||= hasLeader(firstLease, poll);
-      if (!isLed) return { state, waitsFor: 'kube-controller-manager has not renewed its Lease yet' };
-      const decision = moveReplicas(move, state, poll);
-      hasBaseline = decision.state.start !== undefined;
-      return decision;
+      // Without a Lease in the first reading, a cluster has no leader election.
+      if (!('unavailable' in poll.reading)) {
+        firstLease ??= poll.reading.lease;
+        isLed ||= hasLeader(firstLease, poll);
+        if (!isLed) return { state, waitsFor: 'kube-controller-manager has not renewed its Lease yet' };
+      }
+      return moveReplicas(move, state, poll);
     },
   });
-  if (leaving === undefined) return [moved, drain];
-  const what = `the replicas from ${node.name} to be back`;
+  if (leaving === undefined) return [moved, ...drain];
+  const what = `the replicas from ${name} to be back`;
   return [
     moved,
-    drain,
+    ...drain,
     controlledWait({
       ...wait,
       what,
       initial: undefined,
-      decide: (state, { reading }) => (hasBaseline ? awaitReplicas(move, reading) : { state }),
+      decide: (_state, { reading }) => awaitReplicas(move, reading),
     }),
   ];
 }

@@ -1,20 +1,18 @@
-import { linesOf } from '../../ansible/facts/answer-lines.ts';
 import { groupBy } from '../../core/grouping.ts';
-import { type ShellScript, sh } from '../../core/shell.ts';
-import { scaled } from '../../core/timeout-factor.ts';
 import { listed } from '../../core/words.ts';
-import type { Fact } from '../../engine/fact.ts';
-import { kubectlGet, onlyField, stringAt } from '../facts/kubectl-get.ts';
-import { kubectl } from '../rules/paths.ts';
+import type { ApiFact } from '../../engine/fact.ts';
+import type { ApiFailure } from '../../kubernetes/api-failure.ts';
+import { apiPath } from '../../kubernetes/api-object.ts';
+import { type ApiWrite, create } from '../../kubernetes/api-write.ts';
 import type { EvictionObstacle } from './error-codes.ts';
 import { isTiedToNode } from './placement.ts';
-import { surgingPod } from './surge.ts';
+import { surgingPod } from './surging-pod.ts';
 import { availablePods, type Budget, type Pod, type WorkloadState } from './workload-state.ts';
 
 /** Asks the API whether pods can be evicted, and explains its refusals. Source: pkg/registry/core/pod/storage/eviction.go in Kubernetes. */
 
-/** Each is a call of kubectl. */
-const mostDryRuns = 50;
+/** A plan covers all nodes, and each dry run passes the admission webhooks. */
+const mostDryRunsInPlan = 50;
 
 /** The API's answer if it refuses an eviction. */
 export interface Refusal {
@@ -31,7 +29,11 @@ export interface PodGroup {
 }
 
 /** The pods on these nodes that a budget protects. The groups whose budgets have the least to spare come first. */
-export function podGroups({ budgets }: WorkloadState, nodes: readonly string[]): readonly PodGroup[] {
+export function podGroups(
+  { budgets }: WorkloadState,
+  nodes: readonly string[],
+  most: number = mostDryRunsInPlan,
+): readonly PodGroup[] {
   const drained = new Set(nodes);
   const pairs = budgets.flatMap((budget) =>
     budget.pods
@@ -51,59 +53,36 @@ export function podGroups({ budgets }: WorkloadState, nodes: readonly string[]):
       ([{ pod, ...group }, ...more]): PodGroup => ({ ...group, pods: [pod, ...more.map((one) => one.pod)] }),
     )
     .sort((one, other) => spare(one) - spare(other))
-    .slice(0, mostDryRuns);
+    .slice(0, most);
 }
 
-/**
- * The UID keeps a repeated request from evicting the pod that a StatefulSet has created under the same name.
- * @param key under which `refusalIn` finds the answer
- */
-export function evictionScript(
-  { namespace, name, uid, resourceVersion }: Pod,
-  key: string,
-  mode: 'evict' | 'evict if unchanged' | 'dry run',
-): ShellScript {
-  const preconditions = mode === 'evict if unchanged' ? { uid, resourceVersion } : { uid };
-  const eviction = {
+/** The UID keeps a repeated request from evicting the pod that a StatefulSet has created under the same name. */
+export function eviction(
+  { namespace, name }: Pick<Pod, 'namespace' | 'name'>,
+  preconditions: { readonly uid: string; readonly resourceVersion?: string },
+): ApiWrite {
+  return create(apiPath('v1', 'pods', { namespace, name, subresource: 'eviction' }), {
     apiVersion: 'policy/v1',
     kind: 'Eviction',
     metadata: { namespace, name },
-    deleteOptions: { preconditions, dryRun: mode === 'dry run' ? ['All'] : undefined },
-  };
-  // Admission webhooks see only the query.
-  const path = `/api/v1/namespaces/${namespace}/pods/${name}/eviction${mode === 'dry run' ? '?dryRun=All' : ''}`;
-  // kubectl prints the code and the causes of the API's Status only with -v=4.
-  const request = sh`said=$(printf %s ${JSON.stringify(eviction)} | ${kubectl} create --raw ${path} -f - -v=4 --request-timeout=${scaled(4)}s 2>&1) ||
-  printf 'refused %s %s\\n' ${key} "$(printf %s "$said" | tr '\\n' ' ')"`;
-  if (mode !== 'evict if unchanged') return request;
-  // After an eviction that fails on its precondition, a budget counts the pod as disrupted for two minutes (`DeletionTimeout`).
-  return sh`if [ "$(${kubectlGet(['pod', name], 4)} -n ${namespace} ${onlyField(stringAt('.metadata.resourceVersion'))})" = ${resourceVersion} ]; then
-${request}
-fi`;
+    deleteOptions: { preconditions },
+  });
 }
 
-/** A pod that is gone and an API that is away are no refusals. */
-export function refusalIn(stdout: string, key: string): Refusal | undefined {
-  const [output = ''] = linesOf(stdout, `refused ${key}`);
-  // A webhook chooses the reason freely, or gives none. kubectl has other words for `Invalid`, the default of an admission policy.
-  const [, reason = '', message] =
-    /^.*(?:Error from server(?: \((.*?)\))?|The (?:request|\S+ "\S+") is invalid(?:: )?): (.*)/.exec(
-      output,
-    ) ?? [];
-  if (message === undefined) return undefined;
-  const isRetried =
-    reason === 'TooManyRequests' || /"code": 429\b|"reason": "NamespaceTerminating"/.test(output);
-  const isGoneOrAway =
-    ['NotFound', 'Conflict', 'ServiceUnavailable', 'Timeout'].includes(reason) ||
-    /"code": 404\b/.test(output);
-  return isGoneOrAway && !isRetried ? undefined : { message: message.trim(), isRetried };
+/** The pod is gone or has changed, or the API is away. */
+const noRefusals: readonly (number | undefined)[] = [404, 409, 503, 504, undefined];
+
+export function refusalIn(failure: ApiFailure | undefined): Refusal | undefined {
+  if (failure === undefined || noRefusals.includes(failure.status)) return undefined;
+  const { message, status, reasons } = failure;
+  return { message: message.trim(), isRetried: status === 429 || reasons.includes('NamespaceTerminating') };
 }
 
-export function dryRunFact({ key, pods: [pod] }: PodGroup): Fact<Refusal | undefined> {
+export function dryRunFact({ pods: [pod] }: PodGroup): ApiFact<Refusal | undefined> {
   return {
     key: `kubernetes:eviction:${pod.uid}`,
-    sh: evictionScript(pod, key, 'dry run'),
-    parse: ({ stdout }) => refusalIn(stdout, key),
+    read: async (api) => refusalIn(await api.dryRun(eviction(pod, { uid: pod.uid }))),
+    unavailable: () => undefined,
     volatile: true,
   };
 }
@@ -113,7 +92,10 @@ export interface Obstacle extends EvictionObstacle {
   readonly isPermanent: boolean;
 }
 
-export function refusalText({ namespace, name }: Pod, { message }: Refusal): string {
+export function refusalText(
+  { namespace, name }: Pick<Pod, 'namespace' | 'name'>,
+  { message }: Refusal,
+): string {
   return `for pod ${namespace}/${name} the API answers "${message}"`;
 }
 

@@ -3,7 +3,7 @@ import type { Forecast } from '../../engine/waves.ts';
 import type { Disruption } from './disruption.ts';
 import { sharedServiceInterrupted } from './error-codes.ts';
 import { hasOtherNode, isTiedToNode } from './placement.ts';
-import { surgingPod } from './surge.ts';
+import { surgingPod } from './surging-pod.ts';
 import { availablePods, titleOf, type Workload, type WorkloadState } from './workload-state.ts';
 
 /** What a plan says about workloads. It depends on where pods run, so it is a danger, which can make a saved plan stale, only for a removal. */

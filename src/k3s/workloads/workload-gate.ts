@@ -1,11 +1,11 @@
 import { FleetError } from '../../core/errors.ts';
-import type { ShellScript } from '../../core/shell.ts';
 import type { DelayWatch } from '../../engine/action.ts';
 import type { Notice } from '../../engine/step.ts';
 import type { RolloutRun } from '../../engine/waves.ts';
+import type { ApiWrite } from '../../kubernetes/api-write.ts';
 import type { NodeSettings } from '../inventory/settings.ts';
 import type { Path } from '../network/probe/paths.ts';
-import { cordonScript, uncordonScript } from '../node/drain-script.ts';
+import { cordon, uncordon, uncordonDuringMove } from '../node/cordon.ts';
 import type { CheckOutcome } from './changed-nodes.ts';
 import type { Disruption, DownNode } from './disruption.ts';
 import {
@@ -165,7 +165,10 @@ export class WorkloadGate {
     const cordoned = [...(this.#watch.last?.nodes.values() ?? [])].filter(
       ({ cordonedBy, isReady }) => cordonedBy === 'fleet' && isReady,
     );
-    if (isHeld) await this.#send(cordoned.map(({ name }) => uncordonScript(name, true)));
+    if (isHeld)
+      await this.#send(
+        cordoned.map(({ name, isDrained }) => (isDrained ? uncordon : uncordonDuringMove)(name, true)),
+      );
     const wait = waitBefore(this.#state, wave, undefined, performance.now());
     if (wait !== undefined) await this.#await(wait, wave[0]?.host);
   }
@@ -176,7 +179,7 @@ export class WorkloadGate {
     if (state === undefined) return this.proceedUnchecked(workloadsUnchecked({ lacks: 'api' }));
     await this.#advance(begun(this.#state, wave, planned, state));
     this.#watch.outdate();
-    await this.#send(nodesToCordon(wave, state).map((node) => cordonScript(node)));
+    await this.#send(nodesToCordon(wave, state).map(cordon));
   }
 
   /** Waits after a wave whose nodes are Ready and uncordoned. @throws FleetError WORKLOAD_UNAVAILABLE */
@@ -261,12 +264,11 @@ export class WorkloadGate {
   }
 
   /** A failed request is left to the drain or the wait that follows. */
-  async #send(scripts: readonly ShellScript[]): Promise<void> {
-    if (scripts.length > 0)
-      await this.run.perform(
-        this.#watch.server,
-        scripts.map((script) => ({ kind: 'run', what: 'send a request to the API', script })),
-      );
+  async #send(writes: readonly ApiWrite[]): Promise<void> {
+    if (writes.length > 0)
+      await this.run.perform(this.#watch.server, [
+        { kind: 'request', what: 'cordon or uncordon nodes', writes: [writes] },
+      ]);
   }
 
   #isFirst(work: 'lock' | 'dry runs' | 'clean-up'): boolean {

@@ -75,7 +75,10 @@ describe('removing a node', () => {
     const observed = seenOn('a1', three.servers, all);
     expect(actionsIn(decided(k3sNodeAbsentStep, observed, host))).toEqual([
       expect.stringContaining('replicas to leave a1 one at a time'),
+      'cordon a1 (on s1)',
+      expect.stringContaining('the released pods of a1'),
       'drain a1 (on s1)',
+      'mark a1 as drained (on s1)',
       expect.stringContaining('the replicas from a1 to be back'),
       'stop k3s-agent',
       expect.stringContaining('the API to list the node password of a1'),
@@ -97,7 +100,7 @@ describe('removing a node', () => {
     const actions = actionsIn(
       decided(k3sNodeAbsentStep, seenOn('s1', three.servers, [...all, node('unmanaged')]), host, args),
     );
-    expect(actions.filter((action) => action.startsWith('wait') && !action.includes('password'))).toEqual([
+    expect(actions.filter((action) => /^wait(?!.*(?:password|released pods))/.test(action))).toEqual([
       expect.stringContaining('the cluster to remove'),
     ]);
   });
@@ -117,7 +120,9 @@ describe('removing a node', () => {
     const host = (await nodesOf(three))('s1');
     const plan = decided(k3sNodeAbsentStep, seenOn('s1', three.servers, all), host);
     expect(actionsIn(plan).filter((action) => !action.startsWith('wait'))).toEqual([
+      'cordon s1 (on s2)',
       'drain s1 (on s2)',
+      'mark s1 as drained (on s2)',
       'stop k3s',
       'delete the node s1 and its node password (on s2)',
       'record the removal of s1 (on s2)',

@@ -1,9 +1,6 @@
-import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { drainScript } from '../../../src/k3s/node/drain-script.ts';
-import { k3sNode } from '../../../src/k3s/node/node.ts';
-import { kubectl } from '../../../src/k3s/rules/paths.ts';
-import { nodesOf } from '../rules/inventory-of.ts';
+import { blockingBudgets, drainFailureText } from '../../../src/k3s/node/drain-advice.ts';
+import { readFrom } from '../../kubernetes/api-with.ts';
 
 const violation = "Cannot evict pod as it would violate the pod's disruption budget.";
 
@@ -12,16 +9,35 @@ test.each<[string, string, RegExp, string?]>([
   ['instance-manager-r-5f1c', 'storage', /last healthy replica/],
   ['web-7d9c6b8f5-x2k4q', 'shop', /add a replica/],
   ['vm-1', 'shop', /^An admission webhook/, 'admission webhook "vm" denied the request: migrating'],
-])('the advice for a refusal to evict %s in %s', async (pod, namespace, advice, cause = violation) => {
-  const script = drainScript(k3sNode((await nodesOf())('s1')), 's1', 'reboot', false).text;
+])('the advice for a refusal to evict %s in %s', (pod, namespace, advice, cause = violation) => {
   const refusal = `error when evicting pods/"${pod}" -n "${namespace}" (will retry after 5s): ${cause}`;
-  const { status, stderr } = spawnSync(
-    'sh',
-    [
-      '-c',
-      `timeout() { shift 2; "$@"; }; kubectl() { [ "$1" != drain ] || { echo "$REFUSAL"; return 1; }; }\n${script.replaceAll(kubectl.text, 'kubectl')}`,
+  const text = drainFailureText(`evicting pod ${pod}\n${refusal}\n`, ['budget'], 'uncordoned');
+  expect(text.split('\n')).toEqual([
+    refusal,
+    ...(cause === violation ? ['budget'] : []),
+    'uncordoned',
+    expect.stringMatching(advice),
+  ]);
+});
+
+test('a budget is named with its own pods, if it allows no disruption', async () => {
+  const budget = (name: string, disruptionsAllowed: number) => ({
+    metadata: { namespace: 'shop', name },
+    spec: { selector: { matchLabels: { app: name } } },
+    status: { disruptionsAllowed },
+  });
+  const pod = (namespace: string, app: string) => ({
+    metadata: { namespace, name: `${app}-0`, labels: { app } },
+  });
+  const served = {
+    '/apis/policy/v1/poddisruptionbudgets': [budget('web', 0), budget('db', 1)],
+    '/api/v1/pods?fieldSelector=spec.nodeName=a': [
+      pod('shop', 'web'),
+      pod('shop', 'db'),
+      pod('other', 'web'),
     ],
-    { encoding: 'utf8', env: { PATH: process.env.PATH, REFUSAL: refusal } },
-  );
-  expect([status, stderr.trim().split('\n').at(-1)]).toEqual([1, expect.stringMatching(advice)]);
+  };
+  expect(await readFrom(served, blockingBudgets('a'))).toEqual([
+    'the PodDisruptionBudget shop/web allows no disruptions, and blocks the eviction of web-0 on a',
+  ]);
 });

@@ -79,7 +79,10 @@ describe('draining', () => {
       verdict: 'change',
       actions: [
         { kind: 'wait', host: 's1', isPreparation: true },
+        { kind: 'request', what: 'cordon a1', host: 's1', isPreparation: true },
+        { kind: 'wait', host: 's1', isPreparation: true },
         { kind: 'run', what: 'drain a1', host: 's1', subject: { type: 'node-drain', values: ['a1'] } },
+        { kind: 'request', what: 'mark a1 as drained', host: 's1', isPreparation: true },
       ],
     });
     expect(phraseOf(k3sDrainStep, plan)).toBe('drained the node');
@@ -129,21 +132,23 @@ describe('draining', () => {
     });
   });
 
+  const requestsIn = (plan: object): string =>
+    JSON.stringify((plan as AnyChange).actions.filter(({ kind }) => kind === 'request'));
+
   it('marks its cordon in the same request', async () => {
-    const script = scriptsIn((await drain()).plan);
-    const patches = script.split('\n').filter((line) => line.includes('patch node'));
-    expect(patches[0]).toContain('fleet.k3s/cordoned-by');
-    expect(patches[0]).toContain('"unschedulable":true');
+    expect(requestsIn((await drain()).plan)).toContain(
+      '{"metadata":{"annotations":{"fleet.k3s/cordoned-by":"fleet"}},"spec":{"unschedulable":true}}',
+    );
   });
 
   it('keeps the cordon of somebody else', async () => {
     const { plan, all, view } = await drain({ own: { unschedulable: true } });
-    expect(scriptsIn(plan)).not.toContain('"unschedulable"');
+    expect(requestsIn(plan)).not.toContain('"unschedulable"');
     const after = (plan as unknown as { after: { nodes: typeof all.nodes } }).after.nodes;
     const drained = agentIn(after);
     expect(drained).toMatchObject({ unschedulable: true, cordonedByFleet: false, drainedFor: next });
     const uncordon = decided(k3sUncordonStep, { hostName: named('a1'), nodes: after }, view);
-    expect(scriptsIn(uncordon)).not.toContain('unschedulable');
+    expect(requestsIn(uncordon)).not.toContain('unschedulable');
     expect(uncordon).toMatchObject({ after: { nodes: expect.anything() } });
     expect(agentIn((uncordon as unknown as { after: { nodes: typeof after } }).after.nodes)).toMatchObject({
       unschedulable: true,

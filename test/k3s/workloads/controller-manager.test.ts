@@ -7,6 +7,7 @@ import { ApiFailure } from '../../../src/kubernetes/api-failure.ts';
 import { readFrom } from '../../kubernetes/api-with.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
 import { serverNode } from '../rules/seen-of.ts';
+import { stateOf } from './objects.ts';
 
 const fact = withLease<object>({
   key: 'rest',
@@ -47,7 +48,8 @@ test('a drain begins only after a renewal', async () => {
   const view = k3sNode((await nodesOf())('s1'));
   const [wait] = drainActions(view, serverNode('s1'), { purpose: 'reboot', server: undefined });
   const poll = async (renewed: string) =>
-    (wait as Wait).holds({ unavailable: 'no workloads', lease: (await reading(['00', renewed])).lease });
+    (wait as Wait).holds({ ...stateOf([]), lease: (await reading(['00', renewed])).lease });
+  expect((wait as Wait).holds({ unavailable: 'refused' })).toContain('refused');
   expect([await poll('10'), await poll('10')]).toEqual(Array(2).fill(expect.stringContaining('Lease')));
   expect(String(await poll('12'))).not.toContain('Lease');
   expect(String(await poll('10'))).not.toContain('Lease');

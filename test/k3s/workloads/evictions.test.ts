@@ -1,6 +1,8 @@
 import { expect, it } from 'vitest';
 import { budgetBlocksDrain } from '../../../src/k3s/workloads/error-codes.ts';
 import { dryRunFact, evictionObstacles, podGroups, refusalIn } from '../../../src/k3s/workloads/evictions.ts';
+import { ApiFailure, refusalOf } from '../../../src/kubernetes/api-failure.ts';
+import { apiWith, readFrom } from '../../kubernetes/api-with.ts';
 import {
   app,
   budget,
@@ -16,7 +18,7 @@ import {
 const violation = { message: 'Cannot evict pod', isRetried: true };
 const pinned = { node: 'a', nodeSelector: { host: 'a' } };
 
-it('one dry run stands for the ready pods of a budget, and one for the others', () => {
+it('one dry run stands for the ready pods of a budget, and one for the others', async () => {
   const pods = app([
     'a',
     'a',
@@ -29,35 +31,32 @@ it('one dry run stands for the ready pods of a budget, and one for the others', 
   ]);
   const groups = podGroups(stateOf([budget('web', 8), ...pods, ...app(['a'], { name: 'free' })]), ['a', 'b']);
   expect(groups.map(({ pods }) => pods.length)).toEqual([3, 2]);
-  expect(groups.map((group) => dryRunFact(group).sh.text)[0]).toMatch(
-    /"dryRun":\["All"\].*web-0\/eviction\?dryRun=All/,
-  );
+  const failure = new ApiFailure('Cannot evict pod', { status: 429 });
+  const api = apiWith({ '/api/v1/namespaces/shop/pods/web-0/eviction': failure });
+  expect(await Promise.all(groups.map((group) => readFrom(api, dryRunFact(group))))).toEqual([
+    violation,
+    undefined,
+  ]);
 });
 
-/** As kubectl prints a Status with -v=4, on one line. */
-function verbose(status: { code: number; reason?: string; details?: object }, message = 'later'): string {
-  const json = JSON.stringify({ message, ...status }, null, 2).replaceAll('\n', ' ');
-  return `I0102 helpers.go:246] server response object: %s[${json}] Error from server${status.reason ? ` (${status.reason})` : ''}: ${message}`;
-}
 const later = { message: 'later', isRetried: true };
 
 it.each([
-  [verbose({ code: 429 }), later],
-  ['The pods "web-0" is invalid: : the policy says no', { message: 'the policy says no', isRetried: false }],
-  [verbose({ code: 429, reason: 'not now (migrating)' }), later],
-  [verbose({ code: 429, reason: 'Conflict' }), later],
-  [
-    verbose({ code: 403, reason: 'Forbidden', details: { causes: [{ reason: 'NamespaceTerminating' }] } }),
-    later,
-  ],
-  [verbose({ code: 400 }, 'try 429'), { message: 'try 429', isRetried: false }],
-  [verbose({ code: 404 }), undefined],
-  ['Error from server (TooManyRequests): Cannot evict pod', violation],
-  ['Error from server: more than one ', { message: 'more than one', isRetried: false }],
-  ['Error from server (NotFound): pods "web-0" not found', undefined],
-  ['The connection to the server was refused', undefined],
-])('the answer %j', (text, refusal) => {
-  expect(refusalIn(`refused other Error from server: no\nrefused key ${text}\n`, 'key')).toEqual(refusal);
+  [429, {}, later],
+  [422, { reason: 'Invalid' }, { ...later, isRetried: false }],
+  [429, { reason: 'Conflict' }, later],
+  [403, { reason: 'Forbidden', details: { causes: [{ reason: 'NamespaceTerminating' }] } }, later],
+  [400, { message: 'try 429' }, { message: 'try 429', isRetried: false }],
+  [500, { message: 'more than one ' }, { message: 'more than one', isRetried: false }],
+  [404, {}, undefined],
+  [409, {}, undefined],
+  [503, {}, undefined],
+])('the answer %i %j', (code, status, refusal) => {
+  expect(refusalIn(refusalOf(code, JSON.stringify({ message: 'later', ...status })))).toEqual(refusal);
+});
+
+it('an API that is away refuses nothing', () => {
+  expect(refusalIn(new ApiFailure('connection refused'))).toBeUndefined();
 });
 
 it.each<[string, Cells[], (typeof violation | undefined)[], RegExp, boolean]>([

@@ -3,10 +3,14 @@ import type { Delay } from '../../../src/engine/action.ts';
 import { baselineOf } from '../../../src/k3s/workloads/baseline.ts';
 import {
   awaitReplicas,
-  type Move,
+  type MoveState,
   moveReplicas,
   notMoved,
 } from '../../../src/k3s/workloads/move-replicas.ts';
+import type { PodRequest } from '../../../src/k3s/workloads/pod-requests.ts';
+import type { Move } from '../../../src/k3s/workloads/turns.ts';
+import { ApiFailure } from '../../../src/kubernetes/api-failure.ts';
+import type { WriteResult } from '../../../src/kubernetes/api-write.ts';
 import {
   ago,
   app,
@@ -25,35 +29,44 @@ import {
 
 const move = { node: 'a', workloadTimeoutS: 600, drainDeleteEmptyDir: false };
 
-/** What each poll decides while the node `a` is drained. @param refusal the API's answer to every eviction @param output more of each script */
+const cordoned: MoveState = { ...notMoved, hasCordoned: true };
+const readingOf = (objects: readonly Cells[]) => ({ ...stateOf(objects), serving: new Set<string>() });
+
+type Refusals = Partial<Record<PodRequest['kind'], ApiFailure>>;
+const evictionsGet = (status: number, message: string): Refusals => {
+  const failure = new ApiFailure(message, { status });
+  return { ask: failure, evict: failure };
+};
+
+/** What each poll decides while the node `a` is drained. They are 3 s apart. */
 function decisions(
   polls: readonly Cells[][],
   more: Partial<Move> = {},
-  refusal?: string,
-  output = '',
+  refusals: Refusals = {},
   delay?: Delay,
 ): string[] {
-  let state = notMoved;
+  let state = cordoned;
+  let results: WriteResult[] = [];
   return polls.map((poll, index) => {
-    const keys = refusal === undefined ? [] : [...state.asked, ...state.evictions.map(({ uid }) => uid)];
-    const stdout = keys.map((key) => `refused ${key} ${refusal}\n`).join('');
-    const answer = { stdout: `${stdout}${index > 0 ? output : ''}`, stderr: '', code: 0 };
     const decision = moveReplicas({ ...move, ...more }, state, {
-      reading: stateOf(poll),
+      reading: readingOf(poll),
       elapsedS: 3 * index,
-      answer,
+      results,
       delay,
     });
     state = decision.state;
+    results = (decision.writes ?? []).flat().map((write) => {
+      const request = state.ledger.sent.get(write);
+      return { write, failure: request && refusals[request.kind] };
+    });
     if (decision.waitsFor === undefined) return (decision.failure ?? decision.warning)?.code ?? 'drain';
-    if (decision.script?.text.includes('--subresource=status')) return 'withdraw';
-    if (decision.script?.text.includes('resourceVersion')) return 'evict if unchanged';
-    const releases = [...(decision.script?.text ?? '').matchAll(/patch pod '?([\w-]+)/g)];
-    if (releases.length > 0) return `release ${releases.map(([, name]) => name)}`;
-    return (
-      state.evictions.map(({ name }) => name).join() ||
-      (state.asked.length > 0 ? 'dry run' : decision.script ? 'save' : 'wait')
-    );
+    const requests = [...state.ledger.sent.values()];
+    const names = requests.map(({ pod }) => pod.name).join();
+    const [first] = requests;
+    if (first === undefined) return results.length > 0 ? 'save' : 'wait';
+    if (first.ifUnchanged) return 'evict if unchanged';
+    if (first.kind === 'release') return `release ${names}`;
+    return first.kind === 'evict' ? names : first.kind;
   });
 }
 
@@ -167,18 +180,23 @@ it.each<[string, Cells[][], string[], Partial<Move>?]>([
       moving(starting('b')),
       moving({ node: 'b', starts: ago(1) }),
       moving('b'),
+      moving('b'),
       withdrawn,
       withdrawn,
       surging([{ ...released('a'), ...terminating('a') }, 'b']),
     ],
-    ['release web-0', 'wait', 'wait', 'wait', 'withdraw', 'wait', 'evict if unchanged', 'drain'],
+    ['release web-0', 'wait', 'wait', 'wait', 'ask', 'withdraw', 'wait', 'evict if unchanged', 'drain'],
   ],
   [
     'leaves its Services again if its kubelet has put it back',
-    [moving('b'), withdrawn, withdrawn, moving('b'), withdrawn, withdrawn],
-    ['withdraw', 'wait', 'evict if unchanged', 'withdraw', 'wait', 'web-0'],
+    [moving('b'), moving('b'), withdrawn, withdrawn, moving('b'), withdrawn, withdrawn],
+    ['ask', 'withdraw', 'wait', 'evict if unchanged', 'withdraw', 'wait', 'evict if unchanged'],
   ],
-  ['is evicted even if it stays in them', Array(3).fill(moving('b')), ['withdraw', 'withdraw', 'web-0']],
+  [
+    'is evicted even if it stays in them',
+    Array(12).fill(moving('b')),
+    ['ask', ...Array(10).fill('withdraw'), 'evict if unchanged'],
+  ],
   ['moves with all others', [[...surging(['a']), ...surging(['a'], { name: 'db' })]], ['release web-0,db-0']],
   [
     'may be one of several that are broken',
@@ -207,7 +225,7 @@ it.each<[string, Cells[][], string[], Partial<Move>?]>([
     [surging([released('b'), 'a'])],
     ['release web-1'],
   ],
-  ['is taken over from a killed run', [moving('b')], ['withdraw']],
+  ['is taken over from a killed run', [moving('b')], ['ask']],
   [
     'keeps serving when a rollout begins meanwhile',
     [surging(['a']), surging([released('a'), starting('b')], { replicas: 1, updatedReplicas: 0 })],
@@ -242,7 +260,7 @@ it.each<[string, Cells[][], string[], Partial<Move>?]>([
   [
     'but is moved if the replacement comes after all',
     [moving(unschedulable(0)), moving('b')],
-    [notMovedCode, 'withdraw'],
+    [notMovedCode, 'ask'],
   ],
   ['needs none if it is scaled to zero', [surging([released('a')], { desired: 0 })], ['drain']],
   ['stays with drain_delete_emptydir: false', [surging([{ node: 'a', emptyDirs: '{}' }])], ['drain']],
@@ -257,23 +275,62 @@ it.each<[string, Cells[][], string[], Partial<Move>?]>([
   expect(decisions(polls, more)).toEqual(expected);
 });
 
-it('gives up a release that the API has refused twice', () => {
-  expect(decisions(Array(3).fill(surging(['a'])), {}, undefined, 'unreleased web-0 denied\n')).toEqual([
-    'release web-0',
-    'release web-0',
+const denied = new ApiFailure('denied', { status: 403 });
+
+it('gives up a release that the API keeps refusing', () => {
+  expect(decisions(Array(4).fill(surging(['a'])), {}, { release: denied })).toEqual([
+    ...Array(3).fill('release web-0'),
     notMovedCode,
   ]);
 });
 
+it.each([
+  ['refuses its withdrawal for good', denied, ['evict if unchanged']],
+  ['defers it', new ApiFailure('later', { status: 429 }), ['withdraw']],
+  ['does not answer', new ApiFailure('timeout'), ['withdraw']],
+])('a ready pod, while the API %s', (_, withdraw, rest) => {
+  const decided = decisions(Array(20).fill(moving('b')), {}, { withdraw });
+  expect([decided.slice(0, 4), [...new Set(decided.slice(4))]]).toEqual([
+    ['ask', 'withdraw', 'withdraw', 'withdraw'],
+    rest,
+  ]);
+});
+
+it('a pod that changes all the time is evicted without that precondition in the end', () => {
+  const evict = new ApiFailure('changed', { status: 409 });
+  expect(decisions(Array(12).fill(withdrawn), {}, { evict })).toEqual([
+    'wait',
+    ...Array(10).fill('evict if unchanged'),
+    'web-0',
+  ]);
+});
+
 it('asks only by dry runs while the eviction of a released pod is deferred', () => {
-  const refusal = 'Error from server (TooManyRequests): later';
-  expect(decisions(Array(4).fill(moving('b')), {}, refusal)).toEqual(Array(4).fill('withdraw'));
+  expect(decisions(Array(4).fill(moving('b')), {}, evictionsGet(429, 'later'))).toEqual(Array(4).fill('ask'));
+});
+
+it('asks again before it withdraws a pod whose eviction was deferred', () => {
+  const polls = [moving('b'), moving('b'), withdrawn, withdrawn, moving('b')];
+  expect(decisions(polls, {}, { evict: evictionsGet(429, 'later').evict }).slice(3)).toEqual([
+    'evict if unchanged',
+    'ask',
+  ]);
 });
 
 it('releases a pod whose budget has none to spare', () => {
   const polls = Array(2).fill([budget('web', 1, 1), ...surging(['a'])]);
-  const refusal = 'Error from server (TooManyRequests): Cannot evict pod';
-  expect(decisions(polls, {}, refusal)).toEqual(['dry run', 'release web-0']);
+  expect(decisions(polls, {}, evictionsGet(429, 'Cannot evict pod'))).toEqual(['ask', 'release web-0']);
+});
+
+it('cordons the node a poll before the first release, and marks it with that', () => {
+  const reading = readingOf(surging(['a']));
+  const first = moveReplicas(move, notMoved, { reading, elapsedS: 0 });
+  expect(first.writes).toMatchObject([{ body: { spec: { unschedulable: true } } }]);
+  const results = first.writes?.flat().map((write) => ({ write, failure: undefined }));
+  expect(moveReplicas(move, first.state, { reading, elapsedS: 0, results }).writes).toMatchObject([
+    { body: { metadata: { annotations: { 'fleet.k3s/drained-for': 'unfinished-move' } } } },
+    [{ body: { metadata: { annotations: { 'fleet.k3s/released-template-hash': '5d8f' } } } }],
+  ]);
 });
 
 it('keeps the last replica if another has failed since the wave began, unless the workload is ignored', () => {
@@ -283,32 +340,38 @@ it('keeps the last replica if another has failed since the wave began, unless th
   expect([decided([]), decided(['web'])]).toEqual([['wait'], ['drain']]);
 });
 
-it('lets a failed request pass only if the workloads could never be listed', () => {
-  const failed = { reading: { unavailable: 'refused' }, elapsedS: 0 };
-  expect(moveReplicas(move, notMoved, failed).waitsFor).toBeUndefined();
-  const { state } = moveReplicas(move, notMoved, { reading: stateOf(twice({})), elapsedS: 0 });
-  const { waitsFor, script } = moveReplicas(move, state, failed);
-  expect([waitsFor, script]).toEqual(['the workloads cannot be listed: refused', undefined]);
+it('waits while the workloads cannot be listed, also outside a rollout', () => {
+  const { waitsFor, writes } = moveReplicas(move, notMoved, {
+    reading: { unavailable: 'refused' },
+    elapsedS: 0,
+  });
+  expect([waitsFor, writes]).toEqual(['the workloads cannot be listed: refused', undefined]);
 });
 
-it.each<[string, Cells[], string | undefined, string[]]>([
-  ['replicas move if the API accepts a dry run', [budget('web', 2, 1)], undefined, ['dry run', 'web-1']],
+it.each<[string, Cells[], Refusals | undefined, string[]]>([
+  [
+    'a dry run without an answer is repeated',
+    [budget('web', 2, 1)],
+    evictionsGet(503, 'away'),
+    ['ask', 'ask'],
+  ],
+  ['replicas move if the API accepts a dry run', [budget('web', 2, 1)], undefined, ['ask', 'web-1']],
   [
     'a budget that may yet allow it is left to the drain',
     [budget('web', 2, 2)],
-    'Error from server (TooManyRequests): no',
-    ['dry run', 'drain'],
+    evictionsGet(429, 'no'),
+    ['ask', 'drain'],
   ],
   [
     'a lasting refusal stops the drain before any eviction',
     [budget('web', 2, 1)],
-    'Error from server: no',
-    ['dry run', 'wait', 'dry run', 'EVICTION_REFUSED'],
+    evictionsGet(500, 'no'),
+    ['ask', 'wait', 'ask', 'EVICTION_REFUSED'],
   ],
   [
     'and without a budget, at the first',
     [],
-    'Error from server (Forbidden): no',
+    evictionsGet(403, 'no'),
     ['web-1', 'web-1', 'web-1', 'EVICTION_REFUSED'],
   ],
 ])('%s', (_, budgets, refusal, expected) => {
@@ -345,16 +408,20 @@ it.each<[string, Cells[], string[]]>([
 });
 
 it('a removal evicts nothing until its baseline is saved, and keeps its deadline', () => {
-  const poll = (state: typeof notMoved, code: number) =>
-    moveReplicas({ ...move, ...removal }, state, {
-      reading: stateOf(twice({})),
+  const poll = (last: Pick<ReturnType<typeof moveReplicas>, 'state' | 'writes'>, failure?: ApiFailure) =>
+    moveReplicas({ ...move, ...removal }, last.state, {
+      reading: readingOf(twice({})),
       elapsedS: 0,
-      answer: { stdout: '', stderr: 'request timed out\n', code },
+      results: last.writes?.flat().map((write) => ({ write, failure })),
     });
-  const first = poll(notMoved, 0);
-  const second = poll(first.state, 1);
-  expect(second).toEqual({ ...first, waitsFor: 'their baseline cannot be saved: request timed out' });
-  expect(poll(second.state, 0).state.evictions.map(({ name }) => name)).toEqual(['web-1']);
+  const first = poll({ state: cordoned });
+  const second = poll(first, new ApiFailure('request timed out'));
+  expect(second).toMatchObject({
+    writes: first.writes,
+    progress: first.progress,
+    waitsFor: 'their baseline cannot be saved: request timed out',
+  });
+  expect(poll(second).writes).toMatchObject([[{ path: '/api/v1/namespaces/shop/pods/web-1/eviction' }]]);
 });
 
 it.each<[string, (string | Cells)[], boolean, string?]>([
@@ -377,6 +444,6 @@ it.each([
   (isStalled, last) => {
     const polls = Array(3).fill(moving(starting('b')));
     const delay = { reason: 'importing', isStalled };
-    expect(decisions(polls, { workloadTimeoutS: 5 }, undefined, '', delay).at(-1)).toBe(last);
+    expect(decisions(polls, { workloadTimeoutS: 5 }, {}, delay).at(-1)).toBe(last);
   },
 );

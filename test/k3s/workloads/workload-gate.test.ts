@@ -128,9 +128,8 @@ class Cluster {
   }
 
   patched(): string[] {
-    return this.scripts.flatMap(
-      (script) => /patch node (\S+).*"unschedulable":(\w+)/.exec(script)?.slice(1).join(' ') ?? [],
-    );
+    const patches = this.scripts.join().matchAll(/nodes\/(\w+).*?"unschedulable":(\w+)/g);
+    return [...patches].map(([, node, value]) => `${node} ${value}`);
   }
 }
 
