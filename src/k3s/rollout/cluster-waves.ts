@@ -66,6 +66,7 @@ class ClusterWaveSource implements WaveSource {
   /** The last observed state of each host. */
   readonly #lastSeen = new Map<string, ObservedHost>();
   needsFinish = false;
+  #hasSeenApi = false;
   /**
    * Whether this rollout changes a setting that cuts pod traffic until all nodes have restarted. It is known before the first wave,
    * also in a run that resumes the rollout, and stays true to the end of the run.
@@ -113,6 +114,8 @@ class ClusterWaveSource implements WaveSource {
       policy.canary.includes(name) ||
       stopsRollout(run?.failureOf(name));
     const gate = run && (await this.#gateOf(run));
+    this.#hasSeenApi ||= observed.nodes !== undefined;
+    if (this.#hasSeenApi) gate?.noteApi();
     this.#cutsPodTraffic ||= outlook.previews.some(({ intents }) => dangersIn(intents).some(isPodTrafficCut));
     if (this.#cutsPodTraffic) gate?.notePodTrafficCut();
     const isStarting = [...observed.hosts.values()].some(({ service }) => service === 'activating');

@@ -54,6 +54,14 @@ export function disruptionsIn(view: ClusterView, changesOf: ByWave): ByWave {
   return (wave) => (disruptiveKinds.has(wave.kind) ? changesOf(wave).filter(({ host }) => up.has(host)) : []);
 }
 
+/** Whether a wave stops k3s on a host where it runs. Unlike `disruptionsIn`, this is known without the API. */
+export function stopsK3s({ servers, agents }: ClusterView, { kind, hosts }: Wave): boolean {
+  return (
+    disruptiveKinds.has(kind) &&
+    [...servers, ...agents].some(({ host, observed }) => hosts.includes(host) && runs(observed))
+  );
+}
+
 function editsOf({ version, target, observed }: NodeView, intents: readonly Intent[]): readonly Edit[] {
   const edits = [
     ...(target === undefined || version?.text === target.text

@@ -17,7 +17,7 @@ import { canTake } from '../workloads/placement.ts';
 import { surgingPod } from '../workloads/surging-pod.ts';
 import type { WorkloadGate } from '../workloads/workload-gate.ts';
 import { availablePods, type Workload, type WorkloadState } from '../workloads/workload-state.ts';
-import { changesIn, disruptionsIn, downNodes } from './disruptions.ts';
+import { changesIn, disruptionsIn, downNodes, stopsK3s } from './disruptions.ts';
 import { checksNode, converges } from './pending-work.ts';
 
 /** The planner's waves, and the way to plan them again. */
@@ -80,7 +80,7 @@ export async function gatedWaves(
     return [refusal === undefined ? first : { ...first, held: new FleetError(refusal) }, ...later];
   };
   if (view.nodes === undefined)
-    return withoutApi({ ...rollout, waves: withRefusal(rollout.waves) }, view, gate);
+    return withoutApi({ ...rollout, waves: withRefusal(rollout.waves) }, view, gate, run);
   gate.noteDown(
     downNodes(view, new Set([...hostsOf(view.servers), ...input.play.hosts.map(({ name }) => name)])),
   );
@@ -131,7 +131,10 @@ export async function gatedWaves(
   const waves = notHeld === undefined ? usual : [...notHeld, ...usual.filter(isHeld)];
   const result = { ...rollout, waves: withRefusal(waves).map(gated), forecast };
   const next = waves.slice(0, 1).flatMap(disruptionsOf);
-  if (next.length === 0 || gate.admits(next, state)) return result;
+  if (next.length === 0) return result;
+  // The waves are planned again, because the workloads decide how batches are split.
+  if (state === undefined) return { ...result, blocked: { wait: () => gate.awaitListing(next[0]?.host) } };
+  if (gate.admits(next, state)) return result;
   // The later plays need every node installed in its role.
   const mayPostpone =
     waves.slice(0, 1).some(isHeld) && !waves.some(({ kind }) => kind === 'join' || kind === 'convert');
@@ -150,10 +153,18 @@ function withFollowers({ servers, agents }: ClusterView, held: readonly string[]
   return [...held, ...hostsOf(agents.filter(({ observed }) => observed?.followsServers))];
 }
 
-function withoutApi(rollout: Rollout, view: ClusterView, gate: WorkloadGate): Rollout {
+async function withoutApi(
+  rollout: Rollout,
+  view: ClusterView,
+  gate: WorkloadGate,
+  run: RolloutRun,
+): Promise<Rollout> {
+  const [first] = rollout.waves;
+  if (!run.isPlan && first !== undefined && stopsK3s(view, first) && !(await gate.isApiDead()))
+    return { ...rollout, blocked: { wait: () => gate.awaitListing(first.hosts[0]) } };
   if (hasBegun(view)) gate.proceedUnchecked(workloadsUnchecked({ lacks: 'api' }));
   // A wave of servers may bring the API back.
-  const isOfAgents = view.agents.some(({ host }) => rollout.waves[0]?.hosts.includes(host));
+  const isOfAgents = view.agents.some(({ host }) => first?.hosts.includes(host));
   return isOfAgents && !gate.admits([], undefined)
     ? { ...rollout, blocked: { wait: () => gate.awaitTurn([]) } }
     : rollout;

@@ -184,7 +184,7 @@ const checkAfterwards =
 
 export const workloadsUnchecked = declareError('WORKLOADS_UNCHECKED', {
   explanation:
-    'fleet cannot list the workloads, so it does not wait for them between the waves of a rollout. This is a warning.',
+    'The inventory has no server, or the API was down when the run began, so fleet does not wait for the workloads between waves. Or a plan cannot list them. This is a warning.',
   message: ({ lacks }: { lacks: 'server' | 'api' }) =>
     `fleet proceeds without checking the workloads, because ${lacks === 'server' ? 'the inventory has no server' : 'the API does not answer'}`,
   fix: checkAfterwards,
@@ -193,9 +193,20 @@ export const workloadsUnchecked = declareError('WORKLOADS_UNCHECKED', {
 
 export const workloadsUnreadable = workloadsUnchecked.variant({
   message: (reading: { unavailable: string }) =>
-    `fleet proceeds without checking the workloads, because ${unreadableText(reading)}`,
-  fix: checkAfterwards,
-  example: { unavailable: 'Error from server (ServiceUnavailable): apiserver not ready' },
+    `the plan does not say which workloads are moved or interrupted, because ${unreadableText(reading)}`,
+  fix: 'Check the API with fleet status. No wave and no drain begins until the workloads can be listed.',
+  example: { unavailable: 'apiserver not ready' },
+});
+
+export const workloadsUnlisted = declareError('WORKLOADS_UNLISTED', {
+  explanation:
+    'The API has answered in this run, but fleet could not list the workloads within workload_timeout. It begins no wave that it cannot protect.',
+  message: ({ waited }: { waited: string }) => `the rollout stops: ${waited}`,
+  fix: (_details, context) =>
+    `Find the cause with fleet status, and ${runAgain(context)}: a run that finds the API down repairs it without this check. To continue without protecting the workloads, set workload_gate: false.`,
+  example: {
+    waited: 'waited 600 s for the workloads: the workloads cannot be listed: etcdserver: request timed out',
+  },
 });
 
 const noDrain = 'set drain: false for these hosts';

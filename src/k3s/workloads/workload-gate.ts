@@ -57,6 +57,7 @@ export class WorkloadGate {
   readonly #request: GateRequest;
   readonly #surges: boolean;
   #state: GateState;
+  #hasSeenApi = false;
   /** What a run does only once. */
   readonly #done = new Set<'lock' | 'dry runs' | 'clean-up'>();
 
@@ -104,6 +105,22 @@ export class WorkloadGate {
     this.#state = withDownNodes(this.#state, nodes);
     const stopped = nodes.filter(({ isStopped }) => isStopped).map(({ node }) => node);
     this.#watch.noteDown(new Set([...(this.#state.downBefore ?? []), ...stopped]));
+  }
+
+  /** From now on no wave begins without a listing of the workloads. */
+  noteApi(): void {
+    this.#hasSeenApi = true;
+  }
+
+  /** Whether the API has not answered in this run, nor does now. Then a wave may be its repair, and begins unchecked. */
+  async isApiDead(): Promise<boolean> {
+    this.#hasSeenApi ||= this.#watch.last !== undefined || (await this.#watch.whyNoApi()) === undefined;
+    return !this.#hasSeenApi;
+  }
+
+  /** @throws FleetError WORKLOADS_UNLISTED */
+  async awaitListing(host: string = this.#watch.server): Promise<void> {
+    await this.#review(await this.#watch.awaitListing(host));
   }
 
   notePodTrafficCut(): void {
@@ -173,8 +190,13 @@ export class WorkloadGate {
     if (wait !== undefined) await this.#await(wait, wave[0]?.host);
   }
 
-  /** Saves the record before a wave changes anything. @param planned this wave and the later ones */
+  /**
+   * Saves the record before a wave changes anything.
+   * @param planned this wave and the later ones
+   * @throws FleetError WORKLOADS_UNLISTED
+   */
   async begin(wave: readonly Disruption[], planned: readonly Disruption[] = wave): Promise<void> {
+    if (this.#watch.last === undefined && !(await this.isApiDead())) await this.awaitListing(wave[0]?.host);
     const state = this.#watch.last;
     if (state === undefined) return this.proceedUnchecked(workloadsUnchecked({ lacks: 'api' }));
     await this.#advance(begun(this.#state, wave, planned, state));
@@ -228,8 +250,7 @@ export class WorkloadGate {
 
   async #review(reading: WorkloadReading): Promise<WorkloadState | undefined> {
     if ('unavailable' in reading) {
-      // With an open record the wave may be held instead.
-      if (!this.isOpen) this.proceedUnchecked(workloadsUnreadable(reading));
+      if (this.run.isPlan) this.run.warn(workloadsUnreadable(reading));
       return undefined;
     }
     const { gate, warning } = reviewed(this.#state, reading);
@@ -250,11 +271,7 @@ export class WorkloadGate {
     try {
       await this.#watch.until((state) => whyWait(this.#state, wait, state, performance.now()), host, {
         isOptional: wait.isOptional,
-        // The server that was polled is not the cause.
-        fault: (_reason, { message }) => ({
-          ...workloadUnavailable({ waited: message, changed, upgrade }),
-          host: undefined,
-        }),
+        fault: (_reason, { message }) => workloadUnavailable({ waited: message, changed, upgrade }),
       });
     } catch (error) {
       await this.#advance(afterFailedWait(this.#state, wait, this.#watch.last));

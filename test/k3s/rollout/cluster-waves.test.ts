@@ -16,6 +16,7 @@ import { clusterWaves } from '../../../src/k3s/rollout/cluster-waves.ts';
 import { podTrafficCuts } from '../../../src/k3s/rules/fetched-settings.ts';
 import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
 import { rolloutRecord } from '../../../src/k3s/workloads/facts/rollout-record.ts';
+import { ApiFailure } from '../../../src/kubernetes/api-failure.ts';
 import { readFrom } from '../../kubernetes/api-with.ts';
 import { type Nodes, nodesOf } from '../rules/inventory-of.ts';
 import { app, type Cells, crashing, node as nodeRow, servedOf } from '../workloads/objects.ts';
@@ -802,12 +803,16 @@ describe('the workload gate', () => {
 
   async function gated(vars: Record<string, unknown> = {}, command = 'restart') {
     const seen = { lists: 0, warnings: [] as string[] };
-    const cluster: { objects: Cells[] } = { objects: app(['a1', 'a2']) };
+    const cluster: { objects: Cells[]; failsAt?: string | undefined } = { objects: app(['a1', 'a2']) };
     const run: RolloutRun = {
       isPlan: false,
       plays: [],
       signal: new AbortController().signal,
-      announceWait: () => () => {},
+      // The API is back once fleet waits for it.
+      announceWait: () => {
+        cluster.failsAt = undefined;
+        return () => {};
+      },
       lock: async () => {},
       failureOf: () => undefined,
       warn: ({ message }) => void seen.warnings.push(message),
@@ -815,7 +820,8 @@ describe('the workload gate', () => {
       askAgain: async (_host, fact) => {
         if (fact.key === rolloutRecord.key) return undefined;
         seen.lists += 1;
-        return readFrom(servedOf([...names.map((name) => nodeRow(name)), ...cluster.objects]), fact);
+        const served = servedOf([...names.map((name) => nodeRow(name)), ...cluster.objects]);
+        return readFrom({ ...served, [cluster.failsAt ?? '']: new ApiFailure('refused') }, fact);
       },
       perform: async () => undefined,
       wait: async () => {},
@@ -879,12 +885,59 @@ describe('the workload gate', () => {
     expect((await next()).blocked).toBeUndefined();
   });
 
-  it('warns and proceeds if the API is down at the start, but not if it goes down later', async () => {
-    const { next, seen } = await gated();
+  const [nodes, pods, volumes] = ['/api/v1/nodes', '/api/v1/pods', '/apis/longhorn.io/v1beta2/volumes'];
+  const unlisted = {
+    code: 'WORKLOADS_UNLISTED',
+    message: expect.stringContaining('refused'),
+    fix: expect.stringContaining('workload_gate: false'),
+  };
+
+  it('warns and proceeds if the API is down at the start, but stops if it goes down later', async () => {
+    const { next, seen, cluster } = await gated({ workload_timeout: 1 });
+    cluster.failsAt = nodes;
     expect((await next({ nodes: undefined })).blocked).toBeUndefined();
     expect(seen.warnings).toEqual([expect.stringContaining('because the API does not answer')]);
-    await (await next()).waves[0]?.begin?.();
+    await next();
+    for (const previews of [{ a1: restarts }, { s1: restarts }])
+      expect((await next({ nodes: undefined, previews })).blocked).toBeDefined();
+  });
+
+  it('does not take one failed list of the Nodes for an API that is down', async () => {
+    const { next, seen } = await gated();
     expect((await next({ nodes: undefined })).blocked).toBeDefined();
+    expect(seen.warnings).toEqual([]);
+  });
+
+  it.each([pods, volumes])(
+    'holds the first wave until %s is listed, and then splits its batch',
+    async (path) => {
+      const { next, seen, cluster } = await gated();
+      cluster.failsAt = path;
+      await ((await next()).blocked ?? expect.unreachable()).wait();
+      const { waves, blocked } = await next();
+      expect([waves[0]?.hosts, blocked, seen.warnings]).toEqual([['a1', 'a3'], undefined, []]);
+    },
+  );
+
+  it.each([
+    ['the first wave', false],
+    ['a later wave', true],
+  ])('stops before %s if the workloads cannot be listed in time', async (_, isLater) => {
+    const { next, cluster, run } = await gated({ workload_timeout: 1 });
+    run.announceWait = () => () => {};
+    if (isLater) await (await next()).waves[0]?.begin?.();
+    cluster.failsAt = pods;
+    await expect((await next()).blocked?.wait()).rejects.toMatchObject(unlisted);
+  });
+
+  it('takes no rotation without a baseline, unless the API is down', async () => {
+    const { cluster, round, run, seen } = await gated({ workload_timeout: 1 }, 'rotate');
+    run.announceWait = () => () => {};
+    cluster.failsAt = nodes;
+    await round.source.beforePlay?.(round.play, run);
+    expect(seen.warnings).toEqual([expect.stringContaining('because the API does not answer')]);
+    cluster.failsAt = pods;
+    await expect(round.source.beforePlay?.(round.play, run)).rejects.toMatchObject(unlisted);
   });
 
   it('takes the baseline of a rotation before its first server restarts', async () => {

@@ -77,6 +77,10 @@ const strategy = (maxSurge: unknown) => ({
   strategy: { type: 'RollingUpdate', rollingUpdate: { maxSurge } },
 });
 const withBudget = (more: Cells) => [{ ...budget('web', 1, 1), ...more }, ...surging(['a'])];
+const byHash = (hash = '5d8f') => ({ app: 'web', 'pod-template-hash': hash });
+const selectedBy = (kind: string, more: Cells) => [{ kind, name: 'web', ...more }, ...surging(['a'])];
+const peer = { podSelector: { matchLabels: byHash() } };
+const withoutHash = { matchExpressions: [{ key: 'pod-template-hash', operator: 'DoesNotExist' }] };
 const withVolume = (...accessModes: string[]) => [
   { kind: 'PersistentVolume', claim: 'shop data', accessModes: [...accessModes, 'ReadWriteMany'] },
   { kind: 'PersistentVolumeClaim', namespace: 'shop', name: 'data', accessModes },
@@ -107,6 +111,33 @@ it.each<[string, Cells[], boolean, Partial<Disruption>?]>([
   ['maxUnavailable: 0', withBudget({ maxUnavailable: 0 }), false],
   ['maxUnavailable: 0%', withBudget({ maxUnavailable: '0%' }), false],
   ['a budget by hash', withBudget({ selector: { matchLabels: { 'pod-template-hash': '5d8f' } } }), false],
+  ['a budget for pods without a hash', withBudget({ selector: withoutHash }), false],
+  ['a Service by name', selectedBy('Service', { selector: { app: 'web' } }), true],
+  ['a Service without a selector', selectedBy('Service', {}), true],
+  ['a Service by hash', selectedBy('Service', { selector: byHash() }), false],
+  ['a Service by another hash', selectedBy('Service', { selector: byHash('0ld') }), true],
+  [
+    'a Service by hash in another namespace',
+    selectedBy('Service', { namespace: 'x', selector: byHash() }),
+    true,
+  ],
+  ['a network policy for all pods', selectedBy('NetworkPolicy', { selector: {}, ingress: [{}] }), true],
+  ['a network policy by hash', selectedBy('NetworkPolicy', { selector: peer.podSelector }), false],
+  [
+    'a client that a policy admits by hash',
+    selectedBy('NetworkPolicy', { ingress: [{ from: [peer] }] }),
+    false,
+  ],
+  [
+    'such a policy of another namespace',
+    selectedBy('NetworkPolicy', { namespace: 'x', egress: [{ to: [peer] }] }),
+    true,
+  ],
+  [
+    'one that reaches into this namespace',
+    selectedBy('NetworkPolicy', { namespace: 'x', egress: [{ to: [{ ...peer, namespaceSelector: {} }] }] }),
+    false,
+  ],
   ['a reboot without a drain', surging(['a']), false, { drains: 'no', reboots: true }],
 ])('a plan tells moved from interrupted: %s', (_, objects, isMoved, disruption) => {
   const { moved, interrupted } = forecastOf(stateOf(objects), ofA(disruption), false);

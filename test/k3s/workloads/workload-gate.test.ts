@@ -168,13 +168,15 @@ describe('within a run', () => {
     expect(fix).not.toContain('--accept-unavailable');
   });
 
-  it('a failed request passes, with a warning, only before there is a baseline', async () => {
+  it('a wave begins unchecked, with a warning, only while the API has never answered', async () => {
     const cluster = new Cluster();
     const gate = await cluster.gate();
     cluster.objects = undefined;
     await cluster.wave(gate, [restart('a')], healthy);
     expect(cluster.warnings).toEqual(['WORKLOADS_UNCHECKED']);
-    await expect(cluster.wave(gate, [restart('b')], undefined)).rejects.toMatchObject(unavailable);
+    await expect(cluster.wave(gate, [restart('b')], undefined)).rejects.toMatchObject({
+      code: 'WORKLOADS_UNLISTED',
+    });
   });
 
   it('a pod from before a reboot does not count', async () => {
