@@ -2,14 +2,14 @@
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import pLimit from 'p-limit';
-import { workloadsFact } from '../src/k3s/workloads/facts/workloads.ts';
 import { ControlPlane } from '../test/fleet/control-plane.ts';
-import { readFrom } from '../test/kubernetes/api-with.ts';
-import { localReader } from '../test/kubernetes/local-reader.ts';
-import { megabytes, table } from './figures.ts';
+import { runCommand } from '../test/fleet/docker.ts';
+import { digits, megabytes, spread, table } from './figures.ts';
 import type { Workbench } from './workbench.ts';
 
 const pods = 5000;
+/** Enough for the heap to reach its size. */
+const readingsPerRound = 20;
 
 /** Returns Markdown. */
 export async function workloadPoll({ folder }: Workbench, rounds: number): Promise<string> {
@@ -18,20 +18,14 @@ export async function workloadPoll({ folder }: Workbench, rounds: number): Promi
     await pLimit(20).map(Array(pods).keys(), (index) => createPod(api, index));
     const kubeconfig = path.join(folder, 'audited');
     await writeFile(kubeconfig, api.kubeconfig('audited'));
-    const reader = localReader(kubeconfig);
-    const rows: string[][] = [];
-    for (let round = 0; round < rounds; round += 1) {
-      const startedAt = performance.now();
-      const reading = await readFrom(reader.for(), workloadsFact([], true));
-      if ('unavailable' in reading) throw new Error(reading.unavailable);
-      rows.push([
-        `${round + 1}`,
-        `${Math.round(performance.now() - startedAt)} ms`,
-        megabytes(process.memoryUsage.rss()),
-      ]);
-    }
-    await reader.close();
-    return `\n### A poll of ${pods} pods\n\n${table(['poll', 'time', 'memory'], rows)}`;
+    const script = path.join(import.meta.dirname, 'workload-readings.ts');
+    const count = String(1 + rounds * readingsPerRound);
+    const { code, stdout, stderr } = await runCommand(process.execPath, [...process.execArgv, script, kubeconfig, count]);
+    if (code !== 0) throw new Error(stderr);
+    const { timesMs, peakBytes } = JSON.parse(stdout) as { timesMs: [number, ...number[]]; peakBytes: number };
+    const [firstMs, ...laterMs] = timesMs;
+    const row = [`${digits(firstMs)} ms`, `${spread(laterMs)} ms`, megabytes(peakBytes)];
+    return `\n### A poll of ${pods} pods\n\n${table(['first reading', 'each later one', 'peak memory'], [row])}`;
   } finally {
     await api.stop();
   }
