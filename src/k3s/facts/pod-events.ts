@@ -1,52 +1,15 @@
-import { type ShellScript, sh } from '../../core/shell.ts';
 import { ApiFailure } from '../../kubernetes/api-failure.ts';
 import { apiPath, secondsOf } from '../../kubernetes/api-object.ts';
 import type { Api } from '../../kubernetes/api-reader.ts';
-import { kubectlGet, ObjectTable, stringAt, timeAt } from './kubectl-get.ts';
 import type { PodStatus } from './pod-trouble.ts';
 
 /** Only its events say why a pod gets no sandbox or no volume. Source: pkg/kubelet/events in Kubernetes. */
-
-const events = new ObjectTable(
-  {
-    atS: timeAt('.lastTimestamp'),
-    namespace: stringAt('.involvedObject.namespace'),
-    name: stringAt('.involvedObject.name'),
-    type: stringAt('.type'),
-    reason: stringAt('.reason'),
-    message: stringAt('.message'),
-  },
-  'pod-event',
-);
 
 /** These warnings repeat the pod's status, or keep no pod from starting. */
 const idleWarnings = ['BackOff', 'FailedScheduling', 'DNSConfigForming', 'MissingClusterDNS'];
 
 /** A list of events is read from the datastore, so it is requested only for a pod that is older. */
 const usualStartS = 10;
-const mostEvents = 500;
-
-/** A condition for `withPodEvents`. @param createdAt the column with the pod's creation time */
-export function isLate(createdAt: ShellScript): string {
-  return `${createdAt.text} < late`;
-}
-
-/** A condition for `withPodEvents`. */
-export const isCreating = '/ContainerCreating|PodInitializing/';
-
-/**
- * The end of a pipeline. It passes a listing on, and appends the events of pods if a line needs them. It never fails.
- * @param isStuck a condition of awk
- * @param namespace default: all
- */
-export function withPodEvents(isStuck: string, namespace?: string): ShellScript {
-  const selector = ['involvedObject.kind=Pod', ...idleWarnings.map((reason) => `reason!=${reason}`)].join();
-  const passOn = `{ print } ${isStuck} { stuck = 1 } END { exit stuck }`;
-  // A pull or a start shows that the warnings before it are over.
-  return sh`awk -F '\\t' -v "late=$(date -u -d "@$(($(date +%s) - ${usualStartS}))" +%FT%TZ)" ${passOn} ||
-  ${kubectlGet('events', 5)} ${namespace === undefined ? ['-A'] : ['-n', namespace]} --field-selector ${selector} ${events.output} 2> /dev/null |
-  awk -F '\\t' '${events.awk('type')} == "Warning" || ${events.awk('reason')} ~ /^(Pulling|Started)$/' | LC_ALL=C sort | tail -n ${mostEvents}`;
-}
 
 /** The warning or the pull that holds a pod up. Events from before `createdAtS` are of an earlier pod with that name. */
 export type LastEvent = (pod: {
@@ -54,21 +17,6 @@ export type LastEvent = (pod: {
   readonly name: string;
   readonly createdAtS?: number | undefined;
 }) => string | undefined;
-
-/** @param stdout of `withPodEvents` */
-export function lastEventsIn(stdout: string): LastEvent {
-  const last = new Map(events.rows(stdout).map((event) => [`${event.namespace}/${event.name}`, event]));
-  return ({ namespace, name, createdAtS = 0 }) => {
-    const event = last.get(`${namespace}/${name}`);
-    if (event === undefined || event.reason === 'Started' || (event.atS ?? createdAtS) < createdAtS)
-      return undefined;
-    // These parts explain nothing. The prefix comes after ten events that differ in their message.
-    return event.message.replace(
-      /^\(combined from similar events\): |rpc error: code = \w+ desc = | "[0-9a-f]{64}"/g,
-      '',
-    );
-  };
-}
 
 interface EventObject {
   readonly involvedObject: { readonly namespace?: string; readonly name?: string };

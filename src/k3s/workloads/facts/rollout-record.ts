@@ -1,7 +1,7 @@
 import { type Static, Type } from '@sinclair/typebox';
 import { sh } from '../../../core/shell.ts';
 import type { Fact } from '../../../engine/fact.ts';
-import { parseJson } from '../../facts/kubectl-get.ts';
+import { parseJson } from '../../../kubernetes/api-object.ts';
 import { schemaProblem } from '../../facts/schema-problem.ts';
 import { pathSchema } from '../../network/probe/paths.ts';
 import { fleetFolder } from '../../rules/paths.ts';
