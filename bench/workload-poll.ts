@@ -20,9 +20,17 @@ export async function workloadPoll({ folder }: Workbench, rounds: number): Promi
     await writeFile(kubeconfig, api.kubeconfig('audited'));
     const script = path.join(import.meta.dirname, 'workload-readings.ts');
     const count = String(1 + rounds * readingsPerRound);
-    const { code, stdout, stderr } = await runCommand(process.execPath, [...process.execArgv, script, kubeconfig, count]);
+    const { code, stdout, stderr } = await runCommand(process.execPath, [
+      ...process.execArgv,
+      script,
+      kubeconfig,
+      count,
+    ]);
     if (code !== 0) throw new Error(stderr);
-    const { timesMs, peakBytes } = JSON.parse(stdout) as { timesMs: [number, ...number[]]; peakBytes: number };
+    const { timesMs, peakBytes } = JSON.parse(stdout) as {
+      timesMs: [number, ...number[]];
+      peakBytes: number;
+    };
     const [firstMs, ...laterMs] = timesMs;
     const row = [`${digits(firstMs)} ms`, `${spread(laterMs)} ms`, megabytes(peakBytes)];
     return `\n### A poll of ${pods} pods\n\n${table(['first reading', 'each later one', 'peak memory'], [row])}`;
