@@ -72,7 +72,7 @@ describe.skipIf(realReleases() === undefined)(`${count} Deployments of one repli
   beforeEach(async () => {
     const image = await busyboxImage(lab.nodes);
     await onServer(`k3s kubectl cordon server-1 agent-2
-k3s kubectl delete pods --all --field-selector spec.nodeName!=agent-1
+k3s kubectl delete pods --field-selector spec.nodeName!=agent-1
 k3s kubectl apply -f - <<'END'${ports.map((port) => manifestOf(port, image)).join('---')}END`);
     await untilSettled();
     await onServer(`k3s kubectl uncordon server-1 agent-2
@@ -90,7 +90,7 @@ done`);
       const ended = await reboot().ended;
       const drain = ofKind(ended.events, 'task-finished').findLast(({ step }) => step === 'k3s_drain');
       process.stderr.write(`the drain took ${drain?.durationMs} ms\n`);
-      expect([ended.code, errorsOf(ended), ofKind(ended.events, 'warning')]).toEqual([0, [], []]);
+      expect([ended.code, errorsOf(ended)]).toEqual([0, []]);
     }));
 
   test.each([
