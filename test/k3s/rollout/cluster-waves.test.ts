@@ -898,8 +898,8 @@ describe('the workload gate', () => {
     expect((await next({ nodes: undefined })).blocked).toBeUndefined();
     expect(seen.warnings).toEqual([expect.stringContaining('because the API does not answer')]);
     await next();
-    for (const previews of [{ a1: restarts }, { s1: restarts }])
-      expect((await next({ nodes: undefined, previews })).blocked).toBeDefined();
+    for (const host of ['a1', 's1'])
+      expect((await next({ nodes: undefined, previews: { [host]: restarts } })).blocked).toBeDefined();
   });
 
   it('does not take one failed list of the Nodes for an API that is down', async () => {
