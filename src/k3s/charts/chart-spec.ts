@@ -6,7 +6,7 @@ import type { Diff } from '../../engine/step.ts';
 import { mergedValues, type Values } from '../inventory/charts/merged-values.ts';
 import { readGoYaml } from '../rules/config-yaml.ts';
 import { objectsArchive } from './chart-archive.ts';
-import { contentDigest, type DesiredChart, secretDigest, valuesKey } from './desired-chart.ts';
+import { contentDigest, type DesiredChart, secretDigest, valuesKey, withDigest } from './desired-chart.ts';
 import type { HelmChart } from './facts/helm-charts.ts';
 
 type Spec = Readonly<Record<string, unknown>>;
@@ -59,13 +59,6 @@ function valuesSecretOf(there: HelmChart | undefined): string | undefined {
 /** Compares specs semantically, ignoring formatting and empty fields. */
 export function isSameSpec(next: Spec, there: HelmChart): boolean {
   return isDeepStrictEqual(comparable(withDigest(next)), comparable(there.spec));
-}
-
-/** The spec in the form that `installedCharts` returns. */
-export function withDigest(spec: Spec): Spec {
-  return typeof spec.chartContent === 'string'
-    ? { ...spec, chartContent: contentDigest(spec.chartContent) }
-    : spec;
 }
 
 function comparable(spec: Spec): Spec {

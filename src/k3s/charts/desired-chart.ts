@@ -132,6 +132,13 @@ export function contentDigest(base64: string): string {
   return sha256Of(`${base64}\n`);
 }
 
+/** The spec in the form that `installedCharts` returns. */
+export function withDigest(spec: DesiredChart['spec']): DesiredChart['spec'] {
+  return typeof spec.chartContent === 'string'
+    ? { ...spec, chartContent: contentDigest(spec.chartContent) }
+    : spec;
+}
+
 /** Go's duration format, in which k3s' controller rewrites the HelmChart. */
 export function durationOf(seconds: number): string {
   const [hours, minutes] = [Math.floor(seconds / 3600), Math.floor(seconds / 60) % 60];

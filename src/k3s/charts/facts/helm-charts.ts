@@ -3,7 +3,7 @@ import { type ApiObject, apiPath, type Condition, conditionOf } from '../../../k
 import type { Api } from '../../../kubernetes/api-reader.ts';
 import { isAddonOfK3s } from '../../rules/addons.ts';
 import { hasFailed, retryReason } from '../chart-errors.ts';
-import { withDigest } from '../chart-spec.ts';
+import { withDigest } from '../desired-chart.ts';
 import {
   attemptsOf,
   type HelmPod,
