@@ -31,6 +31,9 @@ export interface Watcher {
   readonly onChange: () => void;
 }
 
+/** Each occupies a stream, and the API may allow only 100 on a connection. Further collections are listed at each reading. */
+const mostWatches = 32;
+
 /** The readings of one node's API with one login, and their watches. */
 export class ApiReader {
   readonly #watches = new Map<string, Watch<unknown>>();
@@ -60,9 +63,10 @@ export class ApiReader {
 
   async #list<Item>(collection: Collection<Item>, watcher: Watcher | undefined): Promise<readonly Item[]> {
     const { path, pick, staysWatched } = collection;
-    if (collection.isNeverWatched || (watcher === undefined && !staysWatched))
-      return [...(await listInPages(this.connection, collection)).items.values()];
     const key = `${staysWatched} ${path}`;
+    const isWatched = staysWatched || (watcher !== undefined && this.#hasRoomFor(key));
+    if (!isWatched || collection.isNeverWatched)
+      return [...(await listInPages(this.connection, collection)).items.values()];
     const current = (): Watch<Item> | undefined => {
       const watch = this.#watches.get(key);
       if (watch === undefined || watch.hasEnded || watch.collection.pick !== pick) return undefined;
@@ -77,6 +81,11 @@ export class ApiReader {
     }
     if (watcher !== undefined) watch.listeners.add(watcher.onChange);
     return watch.items();
+  }
+
+  #hasRoomFor(key: string): boolean {
+    for (const [other, { hasEnded }] of this.#watches) if (hasEnded) this.#watches.delete(other);
+    return this.#watches.has(key) || this.#watches.size < mostWatches;
   }
 
   /** The watch of an API that hangs, or has lost its quorum, is only silent. So each reading makes one request, for all its collections. */

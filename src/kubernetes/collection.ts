@@ -15,7 +15,7 @@ export interface Collection<Item> {
   readonly onlyMetadata?: true;
   /** For a large collection: its watch serves all readings of the run. Such a reading may lag some milliseconds behind a write. */
   readonly staysWatched?: true;
-  /** For readings of any number of collections: a watch occupies a stream, and a connection may have only 100. */
+  /** For a reading that decides a deletion: it lists also in a wait, so that it never lags. */
   readonly isNeverWatched?: true;
 }
 

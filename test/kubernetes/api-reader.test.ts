@@ -107,6 +107,15 @@ it.each([
   );
 });
 
+it('many waits leave streams for other requests', async () => {
+  const { inWait, server } = await cluster(['a']);
+  const collections = Array.from({ length: 120 }, (_, index) => ({ ...things, path: `/things/${index}` }));
+  const readAll = () => Promise.all(collections.map((collection) => inWait.list(collection)));
+  await readAll();
+  expect(await readAll()).toEqual(collections.map(() => ['a']));
+  expect(server.asked.filter(({ url }) => url.searchParams.has('watch'))).toHaveLength(32);
+});
+
 it('only a resource that may be missing is ever taken as missing', async () => {
   const { reader, state } = await cluster([]);
   const api = reader.for();

@@ -12,7 +12,7 @@ import type { HostSession } from '../hosts/host-session.ts';
 import { isRefusal } from '../locks/fence.ts';
 import type { Locks } from '../locks/locks.ts';
 
-/** Below the 100 streams that the API allows on a connection, so that no write spends its deadline in a queue. */
+/** Below the 100 streams that the API may allow on a connection, so that no write spends its deadline in a queue. */
 const mostAtOnce = 64;
 
 /**
