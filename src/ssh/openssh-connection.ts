@@ -97,6 +97,8 @@ export class OpensshConnection extends ChannelConnection {
         this.socket,
         '-oControlMaster=no',
         '-oBatchMode=yes',
+        // If the master cannot open the session, ssh would connect to a host named `fleet`.
+        '-oProxyCommand=false',
         // On a terminal `~` at the beginning of a line, or of a password, would be a command for ssh.
         '-oEscapeChar=none',
         '-F',

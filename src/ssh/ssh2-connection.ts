@@ -1,4 +1,5 @@
 import type { Client } from 'ssh2';
+import { FleetError } from '../core/errors.ts';
 import { oncePer } from '../core/once-per.ts';
 import type { Channel } from './channel.ts';
 import { ChannelConnection } from './channel-connection.ts';
@@ -25,7 +26,9 @@ export function openBySsh2(announce: (notice: Notice) => void, askSecret: AskSec
     agents: new Map(),
     jumps: new JumpHosts(),
   };
-  return async (target, signal) => new Ssh2Connection(target, await login(target, context, signal));
+  const open: OpenBySsh2 = async (target, signal) =>
+    new Ssh2Connection(target, await login(target, context, signal), () => open(target, undefined));
+  return open;
 }
 
 /** One host over ssh2, in this process. */
@@ -35,10 +38,14 @@ class Ssh2Connection extends ChannelConnection {
   readonly closed: Promise<Error | undefined>;
   #closing = false;
   #lost: Error | undefined;
+  #openChannels = 0;
+  /** Takes the channels beyond sshd's MaxSessions, which hardened hosts set as low as 2. */
+  #overflow: Promise<ChannelConnection> | undefined;
 
   constructor(
     target: Target,
     private readonly client: Client,
+    private readonly logInAgain: () => Promise<ChannelConnection>,
   ) {
     super();
     this.host = target.name;
@@ -49,6 +56,7 @@ class Ssh2Connection extends ChannelConnection {
     this.closed = new Promise((resolve) => {
       client.on('close', () => {
         this.#lost ??= new Error('the host closed it');
+        this.#overflow?.then((other) => other.close()).catch(() => {});
         resolve(this.#closing ? undefined : connectionLost(this.host, this.#lost));
       });
     });
@@ -58,12 +66,34 @@ class Ssh2Connection extends ChannelConnection {
     if (this.#lost !== undefined || this.#closing) {
       throw connectionLost(this.host, this.#lost ?? new Error('it was closed'));
     }
-    const channel = await openSession(this.host, this.client, command, options);
+    let channel: Channel;
+    try {
+      channel = await openSession(this.host, this.client, command, options);
+    } catch (error) {
+      const isFull =
+        this.#openChannels > 0 && error instanceof FleetError && error.code === 'CHANNEL_REFUSED';
+      if (!isFull) throw error;
+      return (await this.#overflowing().catch(() => Promise.reject(error))).open(command, options);
+    }
+    this.#openChannels += 1;
+    void channel.ended.then(() => {
+      this.#openChannels -= 1;
+    });
     // When the socket closes, ssh2 ends channels without a status. The socket's error gives the reason.
     const ended = channel.ended.then((end) =>
       end.lost !== undefined && this.#lost !== undefined ? { lost: this.#lost } : end,
     );
     return { ...channel, ended };
+  }
+
+  #overflowing(): Promise<ChannelConnection> {
+    if (this.#overflow !== undefined) return this.#overflow;
+    const forget = (): void => {
+      this.#overflow = undefined;
+    };
+    this.#overflow = this.logInAgain();
+    this.#overflow.then(({ closed }) => closed).then(forget, forget);
+    return this.#overflow;
   }
 
   async close(): Promise<void> {

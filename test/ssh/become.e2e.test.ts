@@ -137,6 +137,7 @@ describe.skipIf(!haveSshd())('becoming another user with the real programs', () 
         password: new Secret(PASSWORD),
       });
       // Each run uses a session of sshd, which must end.
+      const logBefore = sshd.log().length;
       for (let killed = 0; killed < maxSessions; killed += 1) {
         await shell.batch([{ script: raw(':') }], { deadlineMs: 20_000 });
         await expect(
@@ -145,6 +146,7 @@ describe.skipIf(!haveSshd())('becoming another user with the real programs', () 
         const [gone] = await shell.batch([{ script: untilNoneSleeps }], { deadlineMs: 20_000 });
         expect(gone?.code).toBe(0);
       }
+      expect(sshd.log().slice(logBefore)).not.toContain('no more sessions');
       await shell.close();
     });
   });

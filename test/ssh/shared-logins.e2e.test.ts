@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { PassThrough } from 'node:stream';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { deferred } from '../../src/core/deferred.ts';
 import { raw } from '../../src/core/shell.ts';
 import { ConnectionPool } from '../../src/ssh/connect.ts';
@@ -81,6 +81,17 @@ describe.skipIf(!haveSshd())('runs that share their logins', () => {
     await first.release?.();
     await borrow();
     await expect.poll(count).toBe(2);
+  });
+
+  test('channels beyond MaxSessions get another login, which ends with the first', async () => {
+    const { borrow, count, logins } = await sharing();
+    const connection = await borrow();
+    const scripts = await Promise.all(Array.from({ length: 12 }, () => started(connection, 'exec cat')));
+    await expect.poll(count).toBe(2);
+    await logins.close();
+    await Promise.allSettled(scripts.map(({ answer }) => answer));
+    for (const { pid } of scripts)
+      await vi.waitFor(() => expect(() => process.kill(pid, 0)).toThrow('ESRCH'), deadlineMs);
   });
 
   test('the end of a command does not wait for a host that has gone silent', async () => {
