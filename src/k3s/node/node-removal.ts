@@ -37,6 +37,8 @@ export function deleteNode(
       },
       isPreparation: true,
     }),
+    // First, because without the Node no later run would repeat it.
+    recordRemoval(name, server, observed.createdAtS),
     {
       kind: 'request',
       what: `delete the node ${name} and its node password`,
@@ -48,7 +50,6 @@ export function deleteNode(
         deletion(nodePath(name), { uid: observed.uid, resourceVersion: observed.version }),
       ].map((write) => ({ ...write, deadlineMs: removalDeadlineMs })),
     },
-    recordRemoval(name, server, observed.createdAtS),
     // k3s deletes the password together with the Node. This removes one whose Node was deleted earlier.
     { ...deletePasswords(name, () => former ?? []), ...onServer, isPreparation: true },
     waitOnApi({

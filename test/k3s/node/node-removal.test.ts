@@ -20,7 +20,7 @@ const password = (uid: string) => ({ passwords: [{ path: passwordPath, uid }] })
 
 /** The actions of a deletion that has read the password `secret-uid`. */
 function begun(): { readonly request: Request; readonly cleanup: Wait } {
-  const [reading, request, , cleanup] = deleteNode('a1', 's1', seen) as [Wait, Request, never, Wait];
+  const [reading, , request, cleanup] = deleteNode('a1', 's1', seen) as [Wait, never, Request, Wait];
   expect(reading.holds({ unavailable: 'refused' })).not.toBe(true);
   expect(reading.holds(password('secret-uid'))).toBe(true);
   return { request, cleanup };
