@@ -32,7 +32,7 @@ interface Page {
 
 /** As in kubectl. A page of pods has some 4 MB. */
 const pageSize = '500';
-const pageDeadlineMs = 30_000;
+const pageDeadlineMs = 15_000;
 
 export function keyOf({ metadata: { namespace = '', name } }: ApiObject): string {
   return `${namespace}/${name}`;

@@ -10,7 +10,7 @@ export const defaultStatusWaitMs = scaled(10 * 60_000);
 /** Each poll costs a server about a second of work. */
 const pollIntervalMs = 3_000;
 /** How long a host may take to respond; a request to its API gives up after 10 s, and a list after 30 s. */
-const hostTimeoutMs = scaled(40_000);
+const hostTimeoutMs = scaled(30_000);
 /** Further problems are only counted. */
 const maxReported = 3;
 /** After this time without a new problem, a line says that the wait continues. */
