@@ -9,7 +9,7 @@ import { hasFailedPermanently, healthProblems } from './problems.ts';
 export const defaultStatusWaitMs = scaled(10 * 60_000);
 /** Each poll costs a server about a second of work. */
 const pollIntervalMs = 3_000;
-/** How long a host may take to respond; a request to its API gives up after 10 s, and a list after 30 s. */
+/** How long a host may take to respond; a request to its API gives up after 10 s, and a list after 15 s. */
 const hostTimeoutMs = scaled(30_000);
 /** Further problems are only counted. */
 const maxReported = 3;
