@@ -1,7 +1,6 @@
 import { readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { binaryPath } from '../../src/k3s/rules/paths.ts';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { defaultK3sVersion, realReleases } from '../fleet/k3s-artifacts.ts';
 import { variant } from '../fleet/variants.ts';
 import { attach, pod, podHost, volume } from '../k3s/node/pod-host.ts';
@@ -87,39 +86,27 @@ describe('one server and two agents', () => {
     });
   });
 
-  test.skipIf(realReleases())(
-    'the stand-in answers what fleet asks most exactly as kubectl does',
-    async () => {
-      const fields = String.raw`{.kind} {.spec.replicas}{"\t"}{.metadata.labels.k8s-app}{.metadata.annotations.objectset\.rio\.cattle\.io/owner-name} {.spec.selector} {.status.conditions[*].type} {.status.conditions[?(@.type=="Ready")].status}{.no.such[*].field}`;
-      const lists = [
-        'deployments.apps,pods,helmcharts.helm.cattle.io -n kube-system',
-        'pods -A -l k8s-app=kube-dns',
-        'etcdsnapshotfiles.k3s.cattle.io',
-      ].map(
-        (what) =>
-          `${binaryPath} kubectl get ${what} -o jsonpath='{range .items[*]}item ${fields}{"\\n"}{end}'`,
-      );
-      const missing = `${binaryPath} kubectl get --raw /apis/longhorn.io/v1beta2/volumes 2>&1; echo "status $?"`;
-      const own = `(export HOME=/run/k3s/test; ${lists.join(' && ')}; ${missing})`;
-      const ofKubectl = own.replaceAll(`${binaryPath} kubectl`, '/opt/k3s-stand-in/kubectl');
-      expect(ofKubectl).not.toBe(own);
-      // Without a kubectl the stand-in can only answer by itself. Nodes report every few seconds: what counts is an answer between two equal ones.
-      const observed = await on(
+  test.each(['ssh2', 'openssh'])(
+    '%s reaches the API through a jump host, without its port or forwarding',
+    async (transport) => {
+      const [server, jump] = [lab.nodes.node('server-1'), lab.nodes.node('agent-1')];
+      const rule = `INPUT -p tcp -s ${lab.nodes.network.gateway} --dport 6443 -j REJECT`;
+      const config = '/etc/ssh/sshd_config.d/0-no-forwarding.conf';
+      await on(
         lab,
-        'server-1',
-        `export KUBECONFIG=/etc/rancher/k3s/k3s.yaml; cd /opt/k3s-stand-in
-own() { ${own}
-}
-real() { ${ofKubectl}
-}
-until [ "$before" ] && [ "$before" = "$after" ]; do
-  before=$(real); mv kubectl away; answer=$(own); mv away kubectl; after=$(real)
-done
-printf '%s\\n--\\n%s' "$answer" "$after"`,
+        server,
+        `iptables -I ${rule} && echo 'DisableForwarding yes' > ${config} && systemctl restart ssh`,
       );
-      const [answer, expected] = observed.split('\n--\n');
-      expect(answer).toBe(expected);
-      expect(answer).toMatch(/^item Deployment 1\t.*coredns \{.*^item Pod .* True$/ms);
+      onTestFinished(async () => {
+        await on(lab, server, `iptables -D ${rule}; rm ${config}; systemctl restart ssh`);
+      });
+      const ssh = `ssh -F none -i ${lab.nodes.key} -o UserKnownHostsFile=${lab.nodes.knownHostsFile}`;
+      const vars = {
+        ssh_transport: transport,
+        ansible_ssh_extra_args: `-o ProxyCommand="${ssh} -W %h:%p debian@${jump.address}"`,
+      };
+      const { code, stdout, stderr } = await lab.cli.run(['status', '-e', JSON.stringify(vars)]);
+      expect([code, stdout.match(/ Ready /g)?.length], stdout + stderr).toEqual([0, 3]);
     },
   );
 

@@ -92,7 +92,7 @@ export const removedObjectsUnknown = removedManifestEdited.variant({
   message: ({ manifests, reason }: { manifests: readonly string[]; reason: string }) =>
     `${manifests.join(', ')} left the inventory, and it is not known which objects remain: ${reason}`,
   fix: 'Run fleet up again when the API answers (fleet status).',
-  example: { manifests: ['shop.yaml'], reason: 'The connection to the server 127.0.0.1:6443 was refused' },
+  example: { manifests: ['shop.yaml'], reason: 'the connection to the API at 127.0.0.1:6443 was refused' },
 });
 
 interface ObjectWithData {

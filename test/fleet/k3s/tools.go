@@ -15,7 +15,7 @@ func contextTimeout(d time.Duration) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.Background(), d)
 }
 
-// runTool is "k3s kubectl", "k3s crictl" and "k3s ctr". kubectl is a real one, but for what kubectlGet answers.
+// runTool is "k3s kubectl", "k3s crictl" and "k3s ctr". kubectl is a real one.
 func runTool(name string, args []string) int {
 	if name != "kubectl" {
 		return runtimeTool(name, args)
@@ -30,9 +30,6 @@ func runTool(name string, args []string) int {
 			fmt.Fprintf(os.Stderr, "error: error loading config file \"%s\": open %s: permission denied\n", config, config)
 			return 1
 		}
-	}
-	if exitCode, ok := kubectlGet(args); ok {
-		return exitCode
 	}
 	path := realKubectl()
 	if path == "" {
