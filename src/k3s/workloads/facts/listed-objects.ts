@@ -8,9 +8,9 @@ import {
 import type { Collection } from '../../../kubernetes/collection.ts';
 import type { LabelSelector, NodeSelectorTerm } from '../../rules/selectors.ts';
 import type { Workload } from '../workload-state.ts';
+import { type HashSelector, hashSelectors } from './hash-selectors.ts';
 import { listedNodes } from './listed-node.ts';
 import { controllerOf, listedPods, type Owner } from './listed-pod.ts';
-import { type HashSelector, hashSelectors } from './surge-rules.ts';
 
 /** The collections from which the state of the workloads is made, and what fleet keeps of each object. */
 

@@ -3,12 +3,13 @@ import type { StringMap } from '../../../kubernetes/api-object.ts';
 import type { LastEvent } from '../../facts/pod-events.ts';
 import { selects } from '../../rules/selectors.ts';
 import type { Budget, Pod, PodHost, Workload, WorkloadState } from '../workload-state.ts';
+import { hashSelectors, podsTiedToHash } from './hash-selectors.ts';
 import type { ListedNode } from './listed-node.ts';
 import type { Controller, ListedBudget, ListedObjects, ListedSet } from './listed-objects.ts';
 import { failureText, hasEnded, type ListedPod } from './listed-pod.ts';
 import { podOf, type Surroundings } from './pod.ts';
 import { PodIndex } from './pod-index.ts';
-import { allowsSurge, forbidsSurge, hashSelectors, podsTiedToHash } from './surge-rules.ts';
+import { allowsSurge, forbidsSurge } from './surge-rules.ts';
 
 /** Joins the listed objects. It runs at each reading, so its work is linear in their number. */
 
