@@ -47,7 +47,7 @@ export interface Run {
   readonly deletesData?: readonly string[];
   /** For a script that continues after a loss: finds that loss in its output. */
   readonly warningIn?: (answer: Answer) => DeclaredProblem | undefined;
-  /** What follows a non-zero exit, on the same host. */
+  /** Explains a non-zero exit with a fact of the same host. */
   readonly onFailure?: AfterFailure;
   /** See `plural` of a danger. */
   readonly plural?: string;
@@ -56,12 +56,9 @@ export interface Run {
 }
 
 interface AfterFailure {
-  /** Takes back the requests that have prepared the script. */
-  readonly undo: ApiWrites;
-  /** Read before that. */
   readonly evidence: AnyFact<readonly string[]>;
   /** Returns the text of the error, instead of the script's stderr. */
-  readonly explain: (stderr: string, evidence: readonly string[], isUndone: boolean) => string;
+  readonly explain: (answer: Answer, evidence: readonly string[]) => string;
 }
 
 /**

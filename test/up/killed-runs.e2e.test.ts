@@ -82,11 +82,10 @@ afterAll(async () => {
   await lab?.stop();
 });
 
-test('the drain of a killed run ends by its deadline', variant, async () => {
+test('the drain of a killed run ends by its deadline, and uncordons the node', variant, async () => {
   const isDraining = await killedInDrain({ drain_timeout: 15 });
   await expect.poll(isDraining, soon).toBe(false);
-  await lab.cli.run(['repair', '--yes'], { expect: 0 });
-  expect(await lab.cordoned()).toEqual([]);
+  await expect.poll(lab.cordoned, soon).toEqual([]);
 });
 
 test('repair ends that drain before it uncordons the node', variant, async () => {

@@ -1,6 +1,5 @@
 import { FleetError } from '../../core/errors.ts';
 import { scaled } from '../../core/timeout-factor.ts';
-import { hasFailed } from '../../kubernetes/api-write.ts';
 import type { Answer } from '../../ssh/connection.ts';
 import type { Action, Request, Run, Upload } from '../action.ts';
 import { isShellFact } from '../fact.ts';
@@ -124,26 +123,15 @@ export async function performAlone(
         other.host,
       );
       if (answer.code === 0 || action.anyExit === true) return;
-      const stderr = await afterFailure(action, answer.stderr, other, locks);
-      other.clock.acted([other.host]);
-      throw commandFailed(action, { ...answer, stderr });
+      throw commandFailed(action, { ...answer, stderr: await explained(action, answer, other) });
     }
   }
 }
 
-/** @returns the text of the error */
-async function afterFailure(
-  { onFailure }: Run,
-  stderr: string,
-  session: HostSession,
-  locks: PerformContext['locks'],
-): Promise<string> {
-  if (onFailure === undefined) return stderr;
-  const { undo, evidence, explain } = onFailure;
-  const lines = valueIn<readonly string[]>((await session.ask([evidence])).get(evidence.key));
-  // The script's own error is the more useful one.
-  const results = await sendWrites(locks, session, undo).catch(() => undefined);
-  return explain(stderr, lines ?? [], results?.some(hasFailed) === false);
+async function explained({ onFailure }: Run, answer: Answer, session: HostSession): Promise<string> {
+  if (onFailure === undefined) return answer.stderr;
+  const { evidence, explain } = onFailure;
+  return explain(answer, valueIn<readonly string[]>((await session.ask([evidence])).get(evidence.key)) ?? []);
 }
 
 /** The action without the fields that only save a query or a transfer. */

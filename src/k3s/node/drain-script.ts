@@ -8,8 +8,13 @@ import { ownsCordon, uncordon } from './cordon.ts';
 import { blockingBudgets, drainFailureText } from './drain-advice.ts';
 import type { K3sNodeView } from './node.ts';
 
-/** kubectl's own timeout covers only the evictions, and the run that would end a hanging request may have been killed. */
-function drainScript({ settings }: Pick<K3sNodeView, 'settings'>, name: string): ShellScript {
+/** The exit status of a failed drain whose node is uncordoned. */
+const uncordoned = 3;
+
+/** The run may have been killed, so the script has its own deadline, and uncordons by itself. kubectl's timeout covers only the evictions. */
+function drainScript({ settings }: Pick<K3sNodeView, 'settings'>, node: K3sNode): ShellScript {
+  const { name } = node;
+  const patch = JSON.stringify(uncordon(name, true).body);
   const flags = [
     '--ignore-daemonsets',
     `--timeout=${scaled(settings.drainTimeoutS)}s`,
@@ -18,8 +23,10 @@ function drainScript({ settings }: Pick<K3sNodeView, 'settings'>, name: string):
   ];
   // Into a variable: kubectl would end at its next line if the run that reads it has been killed.
   return sh`said=$(timeout ${scaled(settings.drainTimeoutS + 20)} env ${kubectl} drain ${name} ${flags} 2>&1) && exit
+status=1
+${ownsCordon(node) ? sh`${kubectl} patch node ${name} --type=merge -p ${patch} --request-timeout=${scaled(20)}s > /dev/null 2>&1 && status=${uncordoned}` : sh`:`}
 printf '%s\n' "$said" >&2
-exit 1`;
+exit "$status"`;
 }
 
 /** Evicts the pods of a cordoned node that has no released pods. After a failure the node is uncordoned, if fleet has cordoned it. */
@@ -37,12 +44,11 @@ export function drainAction(
     host: server,
     restartable: true,
     deadlineMs: (view.settings.drainTimeoutS + 60) * 1000,
-    script: drainScript(view, name),
+    script: drainScript(view, node),
     onFailure: {
-      undo: [uncordon(name, ownsCordon(node))],
       evidence: blockingBudgets(name),
-      explain: (said, budgets, isUndone) =>
-        drainFailureText(said, budgets, cordonText(name, ownsCordon(node), isUndone)),
+      explain: ({ stderr, code }, budgets) =>
+        drainFailureText(stderr, budgets, cordonText(name, ownsCordon(node), code === uncordoned)),
     },
   };
 }
