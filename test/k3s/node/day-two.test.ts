@@ -82,8 +82,8 @@ describe('removing a node', () => {
       expect.stringContaining('the replicas from a1 to be back'),
       'stop k3s-agent',
       expect.stringContaining('the API to list the node password of a1'),
-      'delete the node a1 and its node password (on s1)',
       'record the removal of a1 (on s1)',
+      'delete the node a1 and its node password (on s1)',
       expect.stringContaining('the deletion of the node password of a1'),
       expect.stringContaining('the cluster to remove a1'),
     ]);
@@ -124,8 +124,8 @@ describe('removing a node', () => {
       'drain s1 (on s2)',
       'mark s1 as drained (on s2)',
       'stop k3s',
-      'delete the node s1 and its node password (on s2)',
       'record the removal of s1 (on s2)',
+      'delete the node s1 and its node password (on s2)',
     ]);
     expect(plan.verdict === 'change' && plan.because).toMatch(
       /2 etcd members remain, of which none may fail/,
@@ -141,7 +141,7 @@ describe('removing a node', () => {
     );
     const actions = actionsIn(plan);
     expect(actions).not.toContain('stop k3s');
-    expect(actions[3]).toMatch(/keep k3s from restarting/);
+    expect(actions[actions.indexOf('mark s2 as drained (on s1)') + 2]).toMatch(/keep k3s from restarting/);
     expect(scriptsIn(plan)).toContain('Restart=no');
   });
 
@@ -176,7 +176,7 @@ describe('removing a node', () => {
   it('a dead member can be removed with two of three left, which improves the quorum', async () => {
     const observed = seenOn('s1', three.servers, [node('s1'), node('s2'), node('s3', { ready: false })]);
     const plan = planned(k3sNodeAbsentStep, observed, { node: 's3' }, (await nodesOf(three))('s1'));
-    expect(actionsIn(plan)[1]).toBe('delete the node s3 and its node password (on s1)');
+    expect(actionsIn(plan)[2]).toBe('delete the node s3 and its node password (on s1)');
     expect(actionsIn(plan).join()).not.toMatch(/stop|drain/);
   });
 
