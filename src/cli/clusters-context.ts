@@ -19,6 +19,7 @@ import { changeWatchOf } from './change-watch.ts';
 import type { Invocation } from './command.ts';
 import { writePlansComment } from './comment.ts';
 import { listenForInterrupts } from './interrupts.ts';
+import { loginsOf } from './logins.ts';
 import { noticeContext } from './options.ts';
 import { canAsk, confirmChange, confirmContinue } from './prompt.ts';
 import { isInteractive } from './renderer-for.ts';
@@ -88,7 +89,7 @@ export function clustersContext(invocation: Invocation, comparison?: Comparison)
   };
   return {
     emit: noticeContext(invocation).emit,
-    logins: invocation.logins,
+    logins: loginsOf(invocation),
     observe,
     confirm:
       canAsk() && settings.output !== 'json' ? (question) => confirmChange(console, question) : undefined,

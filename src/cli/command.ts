@@ -27,7 +27,8 @@ export interface Invocation {
   /** The flags that are specific to the command. */
   readonly flags: OwnFlags;
   readonly console: Console;
-  readonly logins: SharedLogins;
+  /** Filled by `loginsOf`, so that a command such as `help` loads no code for SSH. */
+  readonly logins: { shared?: SharedLogins };
 }
 
 export type RunCommand = (invocation: Invocation) => Promise<ExitCode>;

@@ -26,6 +26,7 @@ import type { Invocation } from './command.ts';
 import { writeComment } from './comment.ts';
 import { type ExitCode, exitCodeOfRun } from './exit-codes.ts';
 import { listenForInterrupts } from './interrupts.ts';
+import { loginsOf } from './logins.ts';
 import { oneOrAll } from './one-or-all.ts';
 import { noticeContext, runOptions } from './options.ts';
 import {
@@ -124,7 +125,7 @@ export async function operate<Result>(
       emit: (event) => {
         shown = shown.then(() => show(event));
       },
-      logins: invocation.logins,
+      logins: loginsOf(invocation),
       onChange: watch.onChange,
       signal: abort.signal,
       confirm: canAsk() && (settings.output !== 'json' || presentation.asksForName) ? confirmPlan : undefined,

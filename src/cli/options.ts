@@ -7,6 +7,7 @@ import type { UpOptions } from '../k3s/up/up.ts';
 import { configurationOf } from './ansible-config.ts';
 import type { Invocation } from './command.ts';
 import { defaultInventory } from './default-inventory.ts';
+import { loginsOf } from './logins.ts';
 import { canAsk } from './prompt.ts';
 
 export function inventoryOptions(
@@ -124,7 +125,7 @@ export function noticeContext({
   logins,
 }: Pick<Invocation, 'settings' | 'console' | 'logins'>): OperationContext {
   return {
-    logins,
+    logins: loginsOf({ logins }),
     emit: (event) => {
       if (event.kind === 'note') console.note(event.message);
       // Retries are shown only with --verbose: a connection that finally fails is reported as an error.

@@ -1,7 +1,6 @@
 import { flagNeedsAll } from '../core/error-codes.ts';
 import { asFleetErrors, usageError } from '../core/errors.ts';
 import { Interrupted } from '../k3s/operation/context.ts';
-import { SharedLogins } from '../ssh/shared-logins.ts';
 import type { SharedFlagName } from './catalogue/entries.ts';
 import { changeWatchOf } from './change-watch.ts';
 import type { Invocation } from './command.ts';
@@ -35,7 +34,7 @@ export async function runCommandLine(argv: readonly string[]): Promise<ExitCode>
     changeWatchOf(console).end(code);
     return code;
   };
-  const logins = new SharedLogins();
+  const logins: Invocation['logins'] = {};
   try {
     requireWorkingDirectory();
     const parsed = parseCommandLine(argv);
@@ -77,7 +76,7 @@ export async function runCommandLine(argv: readonly string[]): Promise<ExitCode>
     if (settings.debug) process.stderr.write(`${console.stack(thrown)}\n`);
     return ended(exitCodeOf(errors));
   } finally {
-    await logins.close();
+    await logins.shared?.close();
   }
 }
 
