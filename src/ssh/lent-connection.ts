@@ -1,5 +1,6 @@
 import { startDeadline } from '../core/deadline.ts';
 import { deferred } from '../core/deferred.ts';
+import { scaled } from '../core/timeout-factor.ts';
 import type { Channel, ChannelEnd } from './channel.ts';
 import { ChannelConnection } from './channel-connection.ts';
 import { commandAborted } from './errors.ts';
@@ -64,5 +65,5 @@ async function endChannel(channel: Channel): Promise<void> {
   // A channel ends only when its output has been read.
   channel.stdout.resume();
   channel.stderr.resume();
-  await channel.ended.finally(startDeadline(endsWithinMs, () => channel.close()));
+  await channel.ended.finally(startDeadline(scaled(endsWithinMs), () => channel.close()));
 }

@@ -71,7 +71,10 @@ export const features: Readonly<Record<string, Feature>> = {
     ],
   },
   version: { pages: [], tests: inUp('version') },
-  workloads: { pages: ['workloads'], tests: [...inUp('workloads', 'harm', 'addons'), ...inK3s('workloads')] },
+  workloads: {
+    pages: ['workloads'],
+    tests: [...inUp('workloads', 'harm', 'addons', 'last-replicas'), ...inK3s('workloads')],
+  },
   locks: { pages: ['locks'], tests: [...inUp('killed-runs'), 'up/takeover/', 'engine/locks/'] },
   certificates: {
     pages: ['certificates', 'trust', 'hardening'],

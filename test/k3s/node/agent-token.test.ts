@@ -225,7 +225,9 @@ describe('the tokens in the cluster', () => {
 
     it('are pruned with the Node, and the warning names who has a shared token', async () => {
       const plan = await planned(listing('s1', 'lost', 'older'), { prune: true });
-      expect(writesIn(plan)[0]?.path).toMatch(/\/secrets\?labelSelector=fleet.k3s%2Fagent-token%3D\w+$/);
+      expect(writesIn(plan).find(({ method }) => method === 'DELETE')?.path).toMatch(
+        /\/secrets\?labelSelector=fleet.k3s%2Fagent-token%3D\w+$/,
+      );
       expect(plan).toHaveProperty(
         'warning.message',
         expect.stringContaining('; older had no bootstrap token'),

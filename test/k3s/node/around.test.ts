@@ -318,9 +318,10 @@ describe('a reinstalled host', () => {
     const plan = decided(k3sStaleNodeStep, all, host);
     expect(plan.verdict).toMatch(verdict);
     if (plan.verdict === 'change') {
-      expect(actionsIn(plan).slice(0, 3)).toEqual([
+      expect(actionsIn(plan).slice(0, 4)).toEqual([
         `check that ${on} has not joined meanwhile`,
         expect.stringContaining('the API to list the node password'),
+        expect.stringContaining('record the removal'),
         `delete the node ${on} and its node password (on s2)`,
       ]);
       expect(settled(k3sStaleNodeStep, all, host).verdict).toBe('unchanged');
