@@ -217,7 +217,8 @@ describe('drift, every night', () => {
     expect(back.stdout + back.stderr).toContain(danger);
     const { events } = await run(0, 'up --yes --output json');
     expect(ofKind(events, 'warning').map(({ code }) => code)).not.toContain('CHECKOUT_BEHIND');
-    expect(ofKind(events, 'run-finished')[0]?.hosts['server-1']?.roundTrips).toBe(1);
+    // One batch of queries, and the relay to the API.
+    expect(ofKind(events, 'run-finished')[0]?.hosts['server-1']?.roundTrips).toBe(2);
     expect((await run(0, 'history')).stdout).toMatch(new RegExp(`^2 .* succeeded +up +v1.* ${commit}`, 'm'));
     expect((await history(await loadCluster(inventory))).entries).toMatchObject([
       { serial: 1, git: undefined },
