@@ -42,6 +42,8 @@ func (r *resource) serves(sub string) bool {
 		return r.binding
 	case "log":
 		return r.kind == "Pod"
+	case "proxy/healthz":
+		return r.kind == "Node"
 	case "finalize":
 		return r.kind == "Namespace"
 	case "scale":

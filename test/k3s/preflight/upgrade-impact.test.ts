@@ -28,6 +28,11 @@ describe('what is read of the cluster', () => {
     const annotations = { 'meta.helm.sh/release-name': 'traefik' };
     const served = {
       '/apis/networking.k8s.io/v1/ingresses': [{ metadata: { namespace: 'shop', name: 'old' } }],
+      '/apis': {
+        groups: [
+          { name: 'traefik.containo.us', versions: [{ groupVersion: 'traefik.containo.us/v1alpha1' }] },
+        ],
+      },
       [group]: {
         resources: ['ingressroutes', 'ingressroutes/status'].map((name) => ({ name, kind: 'IngressRoute' })),
       },

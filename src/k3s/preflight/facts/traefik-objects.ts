@@ -1,43 +1,34 @@
 import type { ApiFact } from '../../../engine/fact.ts';
 import { type ApiObject, apiPath } from '../../../kubernetes/api-object.ts';
 import type { Api } from '../../../kubernetes/api-reader.ts';
+import { Discovery, type Resource } from '../../../kubernetes/discovery.ts';
 import { installedBinary } from '../../facts/binary.ts';
 import { ingressAnnotations, type TraefikObject } from '../rules/traefik-3.ts';
 
-/** An entry of the API's discovery. */
-interface Resource {
-  /** `ingressroutes`, or `ingressroutes/status` for a subresource. */
-  readonly name: string;
-  readonly kind: string;
-}
+const ingresses: Resource = { apiVersion: 'networking.k8s.io/v1', kind: 'Ingress', plural: 'ingresses' };
 
 /** All Ingresses and custom resources of Traefik, except those that its own chart upgrades. */
 export const traefikObjects: ApiFact<readonly TraefikObject[] | { readonly unavailable: string }> = {
   key: 'k3s:traefik-objects',
   read: async (api) => {
-    const lists = await Promise.all([
-      objectsOf(api, 'networking.k8s.io/v1', { name: 'ingresses', kind: 'Ingress' }),
-      objectsOfGroup(api, 'traefik.containo.us/v1alpha1'),
-      objectsOfGroup(api, 'traefik.io/v1alpha1'),
-    ]);
+    const discovery = new Discovery(api);
+    const custom = await Promise.all(
+      ['traefik.containo.us', 'traefik.io'].map((name) => discovery.ofGroup(name)),
+    );
+    const lists = await Promise.all(
+      [ingresses, ...custom.flat()].map((resource) => objectsOf(api, resource)),
+    );
     return lists.flat();
   },
   unavailable: ({ message }) => ({ unavailable: message }),
   volatile: true,
 };
 
-async function objectsOfGroup(api: Api, apiVersion: string): Promise<readonly TraefikObject[]> {
-  const group = await api.get<{ readonly resources?: readonly Resource[] }>(`/apis/${apiVersion}`);
-  const resources = (group?.resources ?? []).filter(({ name }) => !name.includes('/'));
-  return (await Promise.all(resources.map((resource) => objectsOf(api, apiVersion, resource)))).flat();
-}
-
 async function objectsOf(
   api: Api,
-  apiVersion: string,
-  { name, kind }: Resource,
+  { apiVersion, kind, plural }: Resource,
 ): Promise<readonly TraefikObject[]> {
-  const objects = await api.list({ path: apiPath(apiVersion, name), pick: routingOf });
+  const objects = await api.list({ path: apiPath(apiVersion, plural), pick: routingOf });
   return objects.map((object) => ({ apiVersion, kind, ...object }));
 }
 
