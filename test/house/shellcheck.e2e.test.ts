@@ -43,6 +43,7 @@ const accepted: readonly (readonly [codes: readonly number[], text: RegExp, reas
   [[2209], /found=link|kind=file/, 'a word, not the program'],
   [[2119, 2120], /^(?:read_mounts|on_files)/, 'its arguments are optional'],
   [[2317], /^on_own\(\)/, 'defaults that some scripts replace'],
+  [[3025, 3045], /^exec 3<> "\/dev\/tcp|^wait -n /, 'the relay gives this script to bash'],
   [[1010], /ping -M do/, 'an argument of ping'],
   [[2218], /^patient /, 'each use comes with the same definition'],
   [[2067], /-exec "\$UNKNOWN"/, 'the terminator is in the interpolated command'],
