@@ -38,6 +38,7 @@ class Ssh2Connection extends ChannelConnection {
   readonly closed: Promise<Error | undefined>;
   #closing = false;
   #lost: Error | undefined;
+  /** With those that are being opened: sshd may refuse one before it has confirmed the others. */
   #openChannels = 0;
   /** Takes the channels beyond sshd's MaxSessions, which hardened hosts set as low as 2. */
   #overflow: Promise<ChannelConnection> | undefined;
@@ -67,15 +68,16 @@ class Ssh2Connection extends ChannelConnection {
       throw connectionLost(this.host, this.#lost ?? new Error('it was closed'));
     }
     let channel: Channel;
+    this.#openChannels += 1;
     try {
       channel = await openSession(this.host, this.client, command, options);
     } catch (error) {
+      this.#openChannels -= 1;
       const isFull =
         this.#openChannels > 0 && error instanceof FleetError && error.code === 'CHANNEL_REFUSED';
       if (!isFull) throw error;
       return (await this.#overflowing().catch(() => Promise.reject(error))).open(command, options);
     }
-    this.#openChannels += 1;
     void channel.ended.then(() => {
       this.#openChannels -= 1;
     });

@@ -55,6 +55,7 @@ describe.skipIf(!haveSshd())('runs that share their logins', () => {
       stdin: new PassThrough(),
       onStdout,
     });
+    answer.catch(pid.reject);
     return { pid: await pid.promise, answer };
   }
 
