@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"sync"
 	"time"
 )
 
@@ -55,6 +56,10 @@ type proposeReply struct {
 
 type raftWire struct {
 	client *http.Client
+	// The last read index, and when it was asked for.
+	readMu    sync.Mutex
+	readAt    time.Time
+	lastIndex int64
 }
 
 func newRaftWire(cert tls.Certificate, ca *keyPair) *raftWire {
@@ -103,10 +108,21 @@ func (w *raftWire) timeoutNow(to member, cluster string) {
 }
 
 // readIndex asks the leader how far the log is committed.
+// As in etcd, the reads that arrive during one request share the next.
 func (w *raftWire) readIndex(ctx context.Context, to member) (int64, error) {
+	arrived := time.Now()
+	w.readMu.Lock()
+	defer w.readMu.Unlock()
+	if w.readAt.After(arrived) {
+		return w.lastIndex, nil
+	}
+	began := time.Now()
 	var reply proposeReply
 	if err := w.call(ctx, to, "/raft/read-index", struct{}{}, &reply, rpcTimeout); err != nil {
 		return 0, errNoLeader
+	}
+	if reply.Err == "" {
+		w.readAt, w.lastIndex = began, reply.Index
 	}
 	return reply.Index, errorFromText(reply.Err)
 }
