@@ -44,7 +44,7 @@ describe('one server and two agents', () => {
     });
     expect(nodes['server-1']?.roles).toContain('control-plane');
     const { stdout } = await kubectl(lab.cli, '--context', 'lab', 'get', 'nodes', '--no-headers');
-    expect(stdout.match(/ Ready /g)).toHaveLength(3);
+    expect(stdout.match(/^(?:server|agent)-\d .* ready\b/gim)).toHaveLength(3);
   });
 
   test('the kubeconfig has the cluster beside what was there', async () => {
@@ -106,7 +106,7 @@ describe('one server and two agents', () => {
         ansible_ssh_extra_args: `-o ProxyCommand="${ssh} -W %h:%p debian@${jump.address}"`,
       };
       const { code, stdout, stderr } = await lab.cli.run(['status', '-e', JSON.stringify(vars)]);
-      expect([code, stdout.match(/ Ready /g)?.length], stdout + stderr).toEqual([0, 3]);
+      expect([code, stdout.match(/^(?:server|agent)-\d .* ready\b/gim)?.length], stdout + stderr).toEqual([0, 3]);
     },
   );
 
