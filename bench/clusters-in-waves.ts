@@ -14,7 +14,6 @@ import { exit } from '../src/cli/exit-codes.ts';
 import { parseCommandLine } from '../src/cli/parse.ts';
 import { settingsFrom } from '../src/cli/settings.ts';
 import type { MemberOperation } from '../src/clusters/run-on-member.ts';
-import { SharedLogins } from '../src/ssh/shared-logins.ts';
 import { digits, megabytes, table } from './figures.ts';
 
 const CLUSTERS = 10_000;
@@ -90,7 +89,7 @@ async function upgrade(folder: string, operation: MemberOperation): Promise<void
     settings,
     flags: own,
     console,
-    logins: new SharedLogins(),
+    logins: {},
   });
   const code = await all.change(operation);
   if (code !== exit.ok) throw new Error(`it ended with exit code ${code}: ${errors.join('')}`);

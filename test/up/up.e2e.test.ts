@@ -106,7 +106,9 @@ describe('one server and two agents', () => {
         ansible_ssh_extra_args: `-o ProxyCommand="${ssh} -W %h:%p debian@${jump.address}"`,
       };
       const { code, stdout, stderr } = await lab.cli.run(['status', '-e', JSON.stringify(vars)]);
-      expect([code, stdout.match(/^(?:server|agent)-\d .* ready\b/gim)?.length], stdout + stderr).toEqual([0, 3]);
+      expect([code, stdout.match(/^(?:server|agent)-\d .* ready\b/gim)?.length], stdout + stderr).toEqual([
+        0, 3,
+      ]);
     },
   );
 
