@@ -121,12 +121,17 @@ export function protectExistingAddons(addons: readonly string[]): readonly Actio
   const existing = async (api: Api): Promise<readonly Addon[] | undefined> => {
     // A new server gets its files before k3s starts.
     const applied = await addonsNamed(api, addons).catch((error: unknown) => {
-      if (error instanceof ApiFailure) return [];
+      if (error instanceof ApiFailure && !isOfRunningApi(error)) return [];
       throw error;
     });
     return applied.some(({ kinds }) => kinds.length > 0) ? applied : undefined;
   };
   return [protectionWait(addons, protectionOf(addons, existing))];
+}
+
+/** A k3s that is starting answers 404 or 503. */
+function isOfRunningApi({ status = 0, reasons }: ApiFailure): boolean {
+  return [429, 500, 504].includes(status) || reasons.includes('Timeout');
 }
 
 function protectionWait(addons: readonly string[], fact: ApiFact<Protection>): Wait {

@@ -3,7 +3,7 @@ import type { Action } from '../../engine/action.ts';
 import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import { askEach } from '../../engine/fact.ts';
 import { toTheNode } from '../../engine/phrase.ts';
-import { change, type Plan, unchanged, unchangedBut } from '../../engine/step.ts';
+import { change, type Plan, refuseWith, unchanged, unchangedBut } from '../../engine/step.ts';
 import { type BarePod, barePods } from '../facts/bare-pods.ts';
 import type { InUse } from '../facts/in-use.ts';
 import { type K3sNode, unfinishedMove } from '../facts/nodes.ts';
@@ -20,7 +20,7 @@ import { compareVersions, type K3sVersion, parseVersion } from '../rules/version
 import { drainActions, drainImpact } from '../workloads/drain.ts';
 import { newestRecord, type RecordReading, rolloutRecord } from '../workloads/facts/rollout-record.ts';
 import { putBackWait } from '../workloads/put-back.ts';
-import { drainDeletesPods, drainNeedsServer } from './error-codes.ts';
+import { barePodsUnlisted, drainDeletesPods, drainNeedsServer } from './error-codes.ts';
 
 const args = argumentsOf([], {
   reboot: flag(
@@ -80,7 +80,9 @@ export const k3sDrainStep = k3sStep<typeof args, Observed>({
     const foreign = whyNotOwnNode(host, own);
     if (foreign !== undefined) return foreign;
     const purpose = wanted?.text ?? forReboot;
-    const lost = (observed.barePods.get(server) ?? []).filter((pod) => pod.node === name);
+    const bare = node.settings.drainForce ? observed.barePods.get(server) : [];
+    if (bare === undefined) return refuseWith(barePodsUnlisted({ node: name }));
+    const lost = bare.filter((pod) => pod.node === name);
     return change(
       wanted === undefined
         ? 'its pods are evicted before the reboot'

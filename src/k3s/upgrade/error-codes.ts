@@ -1,4 +1,4 @@
-import { declareError } from '../../core/declare-error.ts';
+import { declareError, runAgain } from '../../core/declare-error.ts';
 import { labelsNeedServer } from '../node/error-codes.ts';
 import { nodesUnhealthy } from '../preflight/error-codes.ts';
 import { type EtcdUpgrade, suitableReleases } from '../rules/etcd-path.ts';
@@ -86,4 +86,11 @@ export const drainDeletesPods = declareError('DRAIN_DELETES_PODS', {
     `draining ${node} deletes ${pods.join(', ')} permanently: no controller recreates them`,
   fix: 'Give them a Deployment or another controller, or set drain_force: false.',
   example: { node: 'node1', pods: ['default/debug'] },
+});
+
+export const barePodsUnlisted = drainDeletesPods.variant({
+  message: ({ node }: { node: string }) =>
+    `the pods cannot be listed, so it is unknown which of them the drain of ${node} would delete permanently`,
+  fix: (_details, context) => `Find the cause with fleet status, and ${runAgain(context)}.`,
+  example: { node: 'node1' },
 });

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { addonPath } from '../../../src/k3s/addons/facts/owned-objects.ts';
 import { protectAddons, protectExistingAddons } from '../../../src/k3s/addons/protect-objects.ts';
 import { ApiFailure } from '../../../src/kubernetes/api-failure.ts';
 import { addon, clusterWith, object, ofAddon } from '../facts/cluster-with.ts';
@@ -40,7 +41,9 @@ it.each([protectAddons, protectExistingAddons])(
   },
 );
 
-it.each(['/api/v1/secrets', '/apis/helm.cattle.io/v1'])('no file is written if %s fails', async (path) => {
+const listings = [addonPath(), '/api/v1/secrets', '/apis/helm.cattle.io/v1'];
+
+it.each(listings)('no file is written if %s fails', async (path) => {
   for (const [wait] of [protectAddons(['app']), protectExistingAddons(['app'])])
     await expect(runWait(wait, { ...cluster, [path]: refusal })).rejects.toThrow(
       'cannot list the objects of app',

@@ -132,6 +132,12 @@ describe('draining', () => {
     });
   });
 
+  it('with drain_force does not begin while the pods cannot be listed', async () => {
+    const { all, view } = await drain({ vars: { drain_force: true } });
+    const unlisted = { ...all, barePods: new Map([['s1', undefined]]) };
+    expect(decided(k3sDrainStep, unlisted, view)).toMatchObject({ verdict: 'refuse' });
+  });
+
   const requestsIn = (plan: object): string =>
     JSON.stringify((plan as AnyChange).actions.filter(({ kind }) => kind === 'request'));
 
