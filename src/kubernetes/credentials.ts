@@ -1,9 +1,6 @@
 import { parse } from 'yaml';
 import { ApiFailure } from './api-failure.ts';
 
-/** k3s writes it at each start of a server, or links it to the file of `write-kubeconfig`. */
-export const adminKubeconfig = '/etc/rancher/k3s/k3s.yaml';
-
 /** How a node logs in to its API. The certificates and the key are PEM, and are never written anywhere. */
 export interface Credentials {
   readonly host: string;

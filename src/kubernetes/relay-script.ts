@@ -1,5 +1,8 @@
 import { type ShellScript, sh } from '../core/shell.ts';
 
+/** k3s writes it at each start of a server, or links it to the file of `write-kubeconfig`. */
+export const adminKubeconfig = '/etc/rancher/k3s/k3s.yaml';
+
 /**
  * Copies in both directions until one ends. bash before 4.3 has no `wait -n`, and ends when the API closes the connection. A command in
  * the background would read /dev/null, so stdin is passed as descriptor 4.

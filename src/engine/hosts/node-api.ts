@@ -2,8 +2,8 @@ import { kept } from '../../core/once-per.ts';
 import type { ShellScript } from '../../core/shell.ts';
 import { ApiConnection } from '../../kubernetes/api-connection.ts';
 import { type Api, ApiReader, type Watcher } from '../../kubernetes/api-reader.ts';
-import { adminKubeconfig } from '../../kubernetes/credentials.ts';
 import type { RunOnNode } from '../../kubernetes/relay.ts';
+import { adminKubeconfig } from '../../kubernetes/relay-script.ts';
 
 /** The part of a fence that a relay needs. */
 interface RelayFence {

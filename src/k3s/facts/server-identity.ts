@@ -4,7 +4,7 @@ import type { ApiFact, Fact } from '../../engine/fact.ts';
 import { ApiFailure } from '../../kubernetes/api-failure.ts';
 import { type ApiObject, apiPath, parseJson } from '../../kubernetes/api-object.ts';
 import type { Api } from '../../kubernetes/api-reader.ts';
-import { adminKubeconfig } from '../../kubernetes/credentials.ts';
+import { adminKubeconfig } from '../../kubernetes/relay-script.ts';
 import { byDirectories, reportIn, reportScript, type ServerReport } from './server-report.ts';
 
 /** What the API of a server reports about its cluster. */

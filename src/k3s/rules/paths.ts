@@ -1,5 +1,5 @@
 import { raw, type ShellScript, sh } from '../../core/shell.ts';
-import { adminKubeconfig } from '../../kubernetes/credentials.ts';
+import { adminKubeconfig } from '../../kubernetes/relay-script.ts';
 
 /** Paths of k3s. @see https://docs.k3s.io/installation/configuration and the install script of k3s */
 export const binaryPath = '/usr/local/bin/k3s';
