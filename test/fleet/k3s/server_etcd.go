@@ -21,7 +21,7 @@ import (
 // etcdInfo is what a joining server asks for first.
 type etcdInfo struct {
 	Cluster string
-	Members []member
+	Members []member `json:"members"`
 }
 
 func (s *server) usesEtcd() bool {
