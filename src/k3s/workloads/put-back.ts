@@ -121,16 +121,18 @@ function stepOf(
   const { ledger } = moment;
   const isRefused = (kind: PodRequest['kind'], of: Replica): boolean =>
     lastingRefusal(resultsOf(ledger, kind, of), finalAfterS) !== undefined;
+  const back: PodRequest = { kind: 'put back', pod };
   const ends = (ending: Replica, how: 'evict' | 'delete'): Step => {
     const { withdrawnAtS, request } = handOver(ending, how, known.withdrawnAtS.get(ending.uid), moment);
+    // By the next poll, another replacement could be ready.
+    const makesRoom = request?.kind === 'delete' && ending !== pod;
     return {
       pod,
-      requests: request === undefined ? [] : [request],
+      requests: request === undefined ? [] : makesRoom ? [request, back] : [request],
       withdrawn: withdrawnAtS === undefined ? undefined : [ending.uid, withdrawnAtS],
       displaces: ending === pod ? undefined : ending,
     };
   };
-  const back: PodRequest = { kind: 'put back', pod };
   const displaces = known.displaced.get(pod.uid);
   if (desired === undefined || others.length < desired) return { pod, requests: [back], displaces };
   // A pod that serves, or has been withdrawn a moment ago, still gets requests.

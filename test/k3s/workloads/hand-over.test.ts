@@ -200,7 +200,11 @@ it.each<[string, Conditions, string]>([
   ['has only just started', { startS: -1 }, 'b'],
   ['is starting', { startS: 5 }, 'a'],
   ['is starting, and cannot be deleted', { startS: 50, denies: /^DELETE/ }, 'a'],
-  ['is ready, but no eviction is allowed', { startS: -10, denies: /eviction/ }, 'a'],
+  [
+    'is ready, as each new one is at once, but no eviction is allowed',
+    { startS: -100, denies: /eviction/ },
+    'a',
+  ],
 ])('no request is lost for a released pod whose replacement %s', async (_, conditions, node) => {
   const cluster = new Cluster(12, conditions, true);
   const { waitsFor, failure } = await putBack(cluster);
