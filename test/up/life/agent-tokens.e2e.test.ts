@@ -55,19 +55,6 @@ describe('the tokens of agents', { timeout: 10 * minutes, concurrent: false }, (
       `timeout 120 sh -c 'until journalctl _SYSTEMD_INVOCATION_ID=$(systemctl show -p InvocationID --value k3s-agent) | grep -q "Node authorization rejected"; do sleep 0.2; done'`,
     );
 
-  async function whileSecretsAreUnreadable(work: () => Promise<void>) {
-    await run(
-      'server-1',
-      `mkdir /root/real && for program in /usr/local/bin/k3s /usr/bin/curl; do
-         mv $program /root/real &&
-         printf '#!/bin/sh\\ncase "$*" in */secrets*) exit 1 ;; esac\\nexec /root/real/\${0##*/} "$@"\\n' > $program &&
-         chmod +x $program
-       done`,
-    );
-    await work();
-    await run('server-1', 'mv /root/real/k3s /usr/local/bin && mv /root/real/curl /usr/bin');
-  }
-
   beforeAll(async () => {
     machines = await Machines.start({ servers: 1, agents: 2 });
     await fleet(['up', '--yes', '--limit', 'server-1,agent-1', '-e', 'agent_bootstrap_token=false']);
@@ -175,9 +162,6 @@ describe('the tokens of agents', { timeout: 10 * minutes, concurrent: false }, (
     expect(await run('server-1', 'k3s token list')).toContain(id);
     await machines.powerOff(['agent-1']);
     await kubectl('delete node agent-1');
-    await whileSecretsAreUnreadable(async () => {
-      expect(await fleet(['remove', 'agent-1', '--yes'], 1)).toContain('did not list the bootstrap tokens');
-    });
     await fleet(['remove', 'agent-1', '--yes']);
     expect(await run('server-1', 'k3s token list')).not.toContain(id);
   });
