@@ -1,6 +1,6 @@
 import type { ApiConnection } from './api-connection.ts';
 import { ApiFailure } from './api-failure.ts';
-import { withQuery } from './api-object.ts';
+import { apiPath } from './api-object.ts';
 import { type ApiWrite, asDryRun, sendWrite } from './api-write.ts';
 import { acceptOf, type Collection, getJson, listInPages } from './collection.ts';
 import { Watch } from './watch.ts';
@@ -33,6 +33,9 @@ export interface Watcher {
 
 /** Each occupies a stream, and the API may allow only 100 on a connection. Further collections are listed at each reading. */
 const mostWatches = 32;
+
+/** An object that a kubelet may read too. It comes from the datastore; after any write, a list waits up to 1 s for the API's cache. */
+const probePath = apiPath('v1', 'services', { namespace: 'default', name: 'kubernetes' });
 
 /** The readings of one node's API with one login, and their watches. */
 export class ApiReader {
@@ -72,7 +75,7 @@ export class ApiReader {
       if (watch === undefined || watch.hasEnded || watch.collection.pick !== pick) return undefined;
       return staysWatched || watch.begunAtMs >= (watcher?.sinceMs ?? 0) ? (watch as Watch<Item>) : undefined;
     };
-    if (current()?.isListed) await this.#answers(path);
+    if (current()?.isListed) await this.#answers();
     let watch = current();
     if (watch === undefined) {
       this.#watches.get(key)?.end();
@@ -89,12 +92,12 @@ export class ApiReader {
   }
 
   /** The watch of an API that hangs, or has lost its quorum, is only silent. So each reading makes one request, for all its collections. */
-  #answers(path: string): Promise<unknown> {
-    this.#probe ??= getJson(this.connection, withQuery(path, { limit: '1' }), acceptOf(true, 'List')).finally(
-      () => {
+  #answers(): Promise<unknown> {
+    this.#probe ??= getJson(this.connection, probePath, acceptOf(true))
+      .catch(unlessNotFound)
+      .finally(() => {
         this.#probe = undefined;
-      },
-    );
+      });
     return this.#probe;
   }
 }

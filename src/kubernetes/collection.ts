@@ -13,7 +13,7 @@ export interface Collection<Item> {
   readonly pick: (object: never) => Item | undefined;
   /** The API sends nothing but `metadata`. For Secrets, and for large objects such as CRDs. */
   readonly onlyMetadata?: true;
-  /** For a large collection: its watch serves all readings of the run. Such a reading may lag some milliseconds behind a write. */
+  /** Its watch serves all readings of the run, which then may lag some milliseconds behind a write. For what is large or often read. */
   readonly staysWatched?: true;
   /** For a reading that decides a deletion: it lists also in a wait, so that it never lags. */
   readonly isNeverWatched?: true;

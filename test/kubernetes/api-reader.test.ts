@@ -64,6 +64,7 @@ it('a wait lists once, follows the events, and is woken only by a field that it 
   const added = event('ADDED', thing('a', 'ä'));
   stream.write(event('MODIFIED', thing('b')) + added.slice(0, 20));
   expect(await inWait.list(things)).toEqual(['b', 'c', 'd']);
+  expect(server.asked.at(-1)?.url.pathname).toBe('/api/v1/namespaces/default/services/kubernetes');
   expect(onChange).not.toHaveBeenCalled();
   stream.write(added.slice(20) + event('DELETED', thing('c')) + event('MODIFIED', thing('d', 'hidden')));
   await vi.waitFor(async () => expect(await inWait.list(things)).toEqual(['ä', 'b']), soon);

@@ -25,6 +25,7 @@ const leases: Collection<Lease> = {
     namespace: 'kube-system',
     fieldSelector: 'metadata.name=kube-controller-manager',
   }),
+  staysWatched: true,
   pick: ({ spec }: ApiObject<{ readonly acquireTime?: string; readonly renewTime?: string }>) => {
     const lease = {
       acquiredAtMs: Date.parse(spec?.acquireTime ?? ''),

@@ -703,7 +703,7 @@ describe.skipIf(needs !== undefined || realReleases() !== undefined)(
         const before = (await api.auditedRequests()).length;
         await read();
         const requests = (await api.auditedRequests()).slice(before);
-        expect(requests.filter((url) => !/limit=1$|watch=1/.test(url))).toEqual([]);
+        expect(requests.filter((url) => !/services\/kubernetes$|watch=1/.test(url))).toEqual([]);
       },
     );
   },
