@@ -1,6 +1,14 @@
 import { declareError, runAgain } from '../../core/declare-error.ts';
 import { slowHostAdvice } from '../../core/timeout-factor.ts';
 
+export const rebootRefused = declareError('REBOOT_REFUSED', {
+  explanation: 'The init system did not reboot a host. Since systemd 257 an inhibitor lock also binds root.',
+  message: ({ stderr }: { stderr: string }) => `the host refused to reboot${stderr && `: ${stderr}`}`,
+  fix: (_details, context) =>
+    `Remove the cause, and ${runAgain(context)}. On the host, \`systemd-inhibit --list\` shows the programs that block a reboot.`,
+  example: { stderr: 'Call to Reboot failed: Operation denied due to active block inhibitor' },
+});
+
 export const rebootTimedOut = declareError('REBOOT_TIMED_OUT', {
   explanation: 'A host did not answer with a new boot id within the timeout of its reboot.',
   /** @param reason why it is unreachable; absent if it still answers with the old boot id */

@@ -5,9 +5,9 @@ import { whyFailed } from '../../core/system-failure.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import type { Reboot } from '../action.ts';
 import type { Fact } from '../fact.ts';
-import type { HostSession } from '../hosts/host-session.ts';
+import { type HostSession, isConnectionLost } from '../hosts/host-session.ts';
 import { pause } from '../hosts/interruption.ts';
-import { rebootTimedOut } from './error-codes.ts';
+import { rebootRefused, rebootTimedOut } from './error-codes.ts';
 import type { PerformContext } from './perform-context.ts';
 
 /** Differs for each boot of a host. In a container the kernel's boot id stays the same, so the start time of process 1 is added. */
@@ -20,21 +20,25 @@ const bootIdentity: Fact<string> = {
   volatile: true,
 };
 
-/** Reboots in the background, so that the script itself can still end. */
-const rebootScript = raw(
-  `( sleep 1; systemctl reboot 2>/dev/null || /sbin/reboot || reboot ) > /dev/null 2>&1 < /dev/null &`,
-);
+/** systemctl also fails if the shutdown that it has begun closes its bus. */
+const rebootScript = raw(`if [ -d /run/systemd/system ]; then
+  systemctl reboot < /dev/null || [ "$(systemctl is-system-running 2> /dev/null)" = stopping ]
+else PATH=/sbin:$PATH reboot < /dev/null; fi`);
 
+/** A higher exit status is that of a process that the shutdown has killed. */
+const highestExitStatus = 127;
+
+const requestDeadlineMs = 30_000;
 const pollEveryMs = 1_000;
 
-/** Reboots a host and waits until it responds with a new boot id. @throws FleetError REBOOT_TIMED_OUT */
+/** Reboots a host and waits until it responds with a new boot id. @throws FleetError REBOOT_REFUSED, REBOOT_TIMED_OUT */
 export async function rebootHost(
   session: HostSession,
   reboot: Reboot,
   { signal, locks }: Pick<PerformContext, 'signal' | 'locks'>,
 ): Promise<void> {
   const before = await identity(session);
-  await locks.act(session, rebootScript, 30_000);
+  await requestReboot(session, locks);
   const deadline = awakeMs() + scaled(reboot.deadlineMs);
   for (;;) {
     await pause(pollEveryMs, signal);
@@ -52,6 +56,24 @@ export async function rebootHost(
       });
     }
   }
+}
+
+async function requestReboot(session: HostSession, locks: PerformContext['locks']): Promise<void> {
+  const { code, stderr } = await locks.fenced(session, (fence) =>
+    session
+      .runScript(fence.around(rebootScript, { deadlineMs: requestDeadlineMs }), requestDeadlineMs)
+      .catch((thrown) => {
+        // The host may go down before it answers.
+        if (!isConnectionLost(thrown) && !isCutShort(thrown)) throw thrown;
+        return { code: 0, stdout: '', stderr: '' };
+      }),
+  );
+  if (code > 0 && code <= highestExitStatus)
+    throw new FleetError({ ...rebootRefused({ stderr: stderr.trim() }), host: session.host });
+}
+
+function isCutShort(thrown: unknown): boolean {
+  return thrown instanceof FleetError && ['SHELL_ENDED', 'COMMAND_TIMED_OUT'].includes(thrown.code);
 }
 
 async function identity(session: HostSession): Promise<string> {
