@@ -261,6 +261,13 @@ export const keyUnusable = keyMissing.variant({
   example: { path: keyPath, reason: 'Unsupported key format' },
 });
 
+export const keyWithoutLineEnds = keyMissing.variant({
+  message: ({ path, found }: { path: string; found: string }) =>
+    `the private key ${path} has lost its line ends: it has ${found} in their place`,
+  fix: 'Write the key with its line ends. In a CI job, store it as a file or a multiline secret, and quote the variable: printf \'%s\\n\' "$KEY" > FILE.',
+  example: { path: keyPath, found: 'spaces' },
+});
+
 export const keyNotInAgent = keyMissing.variant({
   message: ({ path, agent }: { path: string; agent: string; envPrefix: string }) =>
     `only the public half of the key ${path} exists, and the agent at ${agent} does not hold the private key`,

@@ -6,7 +6,13 @@ import { kept } from '../core/once-per.ts';
 import type { Secret } from '../core/secret.ts';
 import { whyFailed } from '../core/system-failure.ts';
 import { sshAddArguments } from './control-node.ts';
-import { keyNeedsPassphrase, keyOnFidoToken, keyUnreadable, keyUnusable } from './error-codes.ts';
+import {
+  keyNeedsPassphrase,
+  keyOnFidoToken,
+  keyUnreadable,
+  keyUnusable,
+  keyWithoutLineEnds,
+} from './error-codes.ts';
 import { keyTypeOf } from './known-hosts.ts';
 
 /** Asks the user for a secret, e.g. on the terminal; `undefined` if the user enters none. */
@@ -112,6 +118,9 @@ function publicKeyIn(text: string): Buffer | undefined {
 /** Reads a private key in any form that ssh2 or node:crypto knows: OpenSSH, PEM, PKCS#8, PuTTY. */
 function parse(bytes: Buffer, path: string, passphrase: string | undefined): LoadedKey {
   const text = bytes.toString('latin1');
+  const found = inPlaceOfLineEnds(text);
+  if (found !== undefined)
+    return { kind: 'unusable', error: new FleetError(keyWithoutLineEnds({ path, found })) };
   if (/-----BEGIN (ENCRYPTED )?PRIVATE KEY-----/.test(text)) return parsePkcs8(bytes, path, passphrase);
   const parsed = ssh2.utils.parseKey(bytes, passphrase) as ParsedKey | ParsedKey[] | Error;
   if (parsed instanceof Error) {
@@ -122,6 +131,13 @@ function parse(bytes: Buffer, path: string, passphrase: string | undefined): Loa
   const key = Array.isArray(parsed) ? parsed[0] : parsed;
   if (key === undefined || !key.isPrivateKey()) return unusable(path, text, 'it has only a public key');
   return { kind: 'key', key };
+}
+
+/** What follows the first line of a key that a CI secret or an unquoted variable has put on one line. */
+function inPlaceOfLineEnds(text: string): string | undefined {
+  const [, gap] = /-----BEGIN [A-Z ]*PRIVATE KEY-----((?:\\+[rn])+|[ \t]*)[A-Za-z0-9+/]/.exec(text) ?? [];
+  if (gap === undefined) return undefined;
+  return gap === '' ? 'nothing' : gap.trim() === '' ? 'spaces' : `the characters ${gap}`;
 }
 
 function parsePkcs8(bytes: Buffer, path: string, passphrase: string | undefined): LoadedKey {

@@ -236,6 +236,27 @@ async function cygwinSocket(path: string): Promise<number> {
   return (server.address() as { port: number }).port;
 }
 
+describe.each([
+  ['an OpenSSH key', []],
+  ['a PEM key', ['-t', 'ecdsa', '-m', 'PEM']],
+  ['a PKCS#8 key', ['-t', 'ecdsa', '-m', 'PKCS8']],
+  ['a key with a passphrase', ['-t', 'ecdsa', '-m', 'PEM', '-N', 'open sesame']],
+])('%s from a CI secret', (what, args) => {
+  test.each([
+    [' ', 'spaces'],
+    ['\\n', 'the characters \\n'],
+    ['\\r\\n', 'the characters \\r\\n'],
+    ['', 'nothing'],
+  ])('with %j for its line ends', async (gap, found) => {
+    const path = makeKey(dir, `${what}-${gap.length}`.replace(/\W/g, '-'), ...args);
+    writeFileSync(path, readFileSync(path, 'utf8').replaceAll('\n', gap));
+    expect(await new PrivateKeys().load(path)).toMatchObject({
+      kind: 'unusable',
+      error: { message: `the private key ${path} has lost its line ends: it has ${found} in their place` },
+    });
+  });
+});
+
 describe('macOS', () => {
   test('the passphrase of a key can be kept in the keychain', async () => {
     onMac();
