@@ -1,5 +1,6 @@
 import type { FleetError, Place } from '../core/errors.ts';
 import { kept } from '../core/once-per.ts';
+import type { WrittenValue } from './written-value.ts';
 
 /**
  * The variables of one host, with Ansible's precedence applied. Templates are rendered when a value is read, so errors in unused ones do
@@ -91,6 +92,8 @@ export interface Group {
   readonly parents: readonly string[];
   /** The groups under which the inventory lists this group's direct hosts. More than one is usually a mistake. */
   readonly writtenBelow: readonly string[];
+  /** The variables that the inventory itself sets for the group, without those of `group_vars`. */
+  readonly ownVars: ReadonlyMap<string, WrittenValue>;
   readonly where?: Place;
 }
 

@@ -205,6 +205,10 @@ class LoadedGroup implements Group {
     return [...this.draft.writtenBelow];
   }
 
+  get ownVars(): VarLayer {
+    return this.draft.vars;
+  }
+
   get priority(): number {
     return this.draft.priority;
   }

@@ -163,6 +163,16 @@ export const agentsWithoutServers = hostsWithoutRole.variant({
   example: { hosts: ['node1'], agentGroup: 'agent' },
 });
 
+export const groupVarsUnused = declareError('GROUP_VARS_UNUSED', {
+  explanation:
+    'A group without a server or an agent has settings of the cluster, which no node has. Usually its `vars` are indented too far. This is a warning.',
+  message: ({ group, names }: { group: string; names: Names; cluster: string }) =>
+    `the group "${group}" has no node, so no node gets its ${listed(names)}`,
+  fix: ({ cluster }) =>
+    `If they are meant for the cluster, move them to the vars of "${cluster}": check the indentation.`,
+  example: { group: 'agent', names: ['token', 'api_endpoint'], cluster: 'k3s_cluster' },
+});
+
 const maxListedHosts = 5;
 
 function skipped(hosts: Names): string {

@@ -5,6 +5,7 @@ import type { Fleet } from '../../engine/fleet.ts';
 import { type Cluster, clusterOf, clustersOf } from './cluster.ts';
 import { checkCluster } from './cluster-check.ts';
 import { agentsWithoutServers, hostsWithoutRole, tooManyNodes } from './error-codes.ts';
+import { warnOfUnusedGroupVars } from './group-vars-check.ts';
 import { checkHost } from './host-check.ts';
 import { warnOfInputs } from './input-check.ts';
 import { mergedClusters } from './merged-clusters-check.ts';
@@ -67,7 +68,10 @@ export function validateFleet(fleet: Fleet, options: ValidationOptions = {}): Va
     findings.report('warning', merged);
   }
   if (options.needsCluster !== false)
-    for (const cluster of clusters) warnOfUnassigned(fleet, cluster, findings);
+    for (const cluster of clusters) {
+      warnOfUnassigned(fleet, cluster, findings);
+      warnOfUnusedGroupVars(fleet, cluster, findings);
+    }
   const scopes = new Map<string, Set<VariableScope>>();
   for (const cluster of clusters) {
     for (const host of cluster.servers) addScope(scopes, host.name, 'server');

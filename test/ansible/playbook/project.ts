@@ -71,7 +71,15 @@ function fakeFleet(): Fleet {
     groups: new Map(
       Object.entries(groups).map(([name, members]) => [
         name,
-        { name, hosts: members, ownHosts: members, children: [], parents: [], writtenBelow: [] },
+        {
+          name,
+          hosts: members,
+          ownHosts: members,
+          children: [],
+          parents: [],
+          writtenBelow: [],
+          ownVars: new Map(),
+        },
       ]),
     ),
     select: (pattern) => {

@@ -70,6 +70,36 @@ test('hosts of a cluster that have no role are named', async () => {
   ]);
 });
 
+describe('variables of a group without a node', () => {
+  const warningsWith = async (group: string, below: object, vars: object = {}) => {
+    const children = { server: { hosts: { s1: {} } }, [group]: below };
+    return validateFleet(
+      await loadYaml(stringify({ k3s_cluster: { children, vars: { ...version, ...vars } } })),
+    ).warnings;
+  };
+  const token = 'c2VjcmV0LXRva2VuLW9mLWEtdGVzdA';
+
+  test.each([
+    ['agent', {}],
+    ['balancers', { lb1: {} }],
+  ])('are named if they have slipped below %s', async (group, hosts) => {
+    expect(
+      await warningsWith(group, { hosts, vars: { ...version, token, cluster_context: 'lab' } }),
+    ).toContainEqual(
+      expect.objectContaining({
+        code: 'GROUP_VARS_UNUSED',
+        message: `the group "${group}" has no node, so no node gets its token and cluster_context`,
+        where: expect.objectContaining({ line: expect.any(Number) }),
+      }),
+    );
+  });
+
+  test('may wait for its first host', async () => {
+    const vars = { extra_agent_args: '--debug', node_labels: { gpu: 'yes' }, token };
+    expect(await warningsWith('agent', { hosts: {}, vars }, { token })).toEqual([]);
+  });
+});
+
 describe('a directory of inventories', () => {
   const at = (role: string, name: string, address: number, vars: object): string =>
     cluster({ [role]: { [name]: { ansible_host: `192.0.2.${address}` } } }, vars);
