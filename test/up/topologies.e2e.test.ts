@@ -1,6 +1,6 @@
-import { writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { variant } from '../fleet/variants.ts';
 import { type Ended, endedAs, ofKind } from './fleet-cli.ts';
@@ -153,6 +153,17 @@ test('a fourth server joins, and an agent becomes the fifth, without a loss of t
     agents: ['agent-2'],
   });
   await expectVolumeUsable();
+});
+
+test('the removal of the server whose node_ip is api_endpoint warns', async () => {
+  const before = await readFile(lab.nodes.inventoryPath, 'utf8');
+  onTestFinished(() => writeFile(lab.nodes.inventoryPath, before));
+  const address = lab.nodes.node('server-4').address.replace(/\d+$/, '250');
+  const changed = parse(before);
+  changed.k3s_cluster.children.server.hosts['server-4'].node_ip = address;
+  await writeFile(lab.nodes.inventoryPath, stringify(changed, { lineWidth: 0 }));
+  const { stderr } = await lab.cli.run(['remove', 'server-4', '--check', '-e', `api_endpoint=${address}`]);
+  expect(stderr).toContain('ENDPOINT_LEAVES');
 });
 
 test('the removal of a host with a volume needs --delete-volumes and the name of the cluster, and takes the claim too', async () => {

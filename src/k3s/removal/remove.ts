@@ -5,13 +5,14 @@ import { viewOf } from '../../engine/step.ts';
 import { type K3sNode, k3sNodes, nodeNamed } from '../../k3s/facts/nodes.ts';
 import { type Cluster, clusterName, requireServer } from '../../k3s/inventory/cluster.ts';
 import { settingsOf } from '../../k3s/inventory/settings.ts';
-import { addressOf, k3sNode } from '../../k3s/node/node.ts';
+import { k3sNode } from '../../k3s/node/node.ts';
 import { type AgentToken, agentTokens } from '../facts/agent-tokens.ts';
 import { type NodeIdentity, nodeIdentity } from '../facts/node-identity.ts';
 import { type PinnedVolume, pinnedVolumes } from '../facts/pinned-volumes.ts';
 import { serverIdentity } from '../facts/server-identity.ts';
 import { k3sTraces } from '../facts/traces.ts';
 import type { OperationInputs } from '../inventory/operation-inputs.ts';
+import { serverAt } from '../node/api-address.ts';
 import { tokensNotListed } from '../node/error-codes.ts';
 import { placesOf } from '../node/k3s-places.ts';
 import { observedNodeName } from '../node/node.ts';
@@ -95,7 +96,7 @@ export async function removeNodes(
       `${oneLine(host.name)} does not answer: ${node === undefined ? 'it has no Node in the cluster' : `its Node ${node} is removed`}, and k3s stays installed on it.`,
     );
   }
-  const endpoint = leaving.find(isEndpoint);
+  const endpoint = named.hosts.find((host) => isEndpoint(host, cluster));
   if (endpoint !== undefined) warn(context, endpointLeaves({ host: endpoint.name }));
   const inputs: OperationInputs = {
     leaving: leaving.map(({ name }) => name),
@@ -289,7 +290,7 @@ function unmanagedNode(word: string, nodes: readonly K3sNode[], isGone: boolean)
   );
 }
 
-function isEndpoint(host: Host): boolean {
+function isEndpoint(host: Host, cluster: Cluster): boolean {
   const { apiEndpoint } = settingsOf(host);
-  return apiEndpoint !== undefined && [addressOf(host), host.name].includes(apiEndpoint);
+  return apiEndpoint !== undefined && serverAt(apiEndpoint, cluster) === host;
 }

@@ -88,7 +88,7 @@ export const k3sFeatures = {
   rotateKeys: {
     kind: 'subcommand',
     what: '`k3s secrets-encrypt rotate-keys` does the whole rotation',
-    since: ['v1.30.5+k3s1'],
+    since: ['v1.30.5+k3s1', 'v1.31.1+k3s1'],
     source: '85e02e10d',
     before: 'Refuses `fleet rotate encryption-keys`',
   },

@@ -76,7 +76,7 @@ export const drainNeedsServer = labelsNeedServer.variant({
   message: ({ node }: { node: string }) =>
     `fleet cannot drain ${node}, because the inventory has no server: its pods are not moved first`,
   fix: ({ node }) =>
-    `Drain it before, on a server: sudo k3s kubectl drain ${node} --ignore-daemonsets, and afterwards sudo k3s kubectl uncordon ${node}. drain: never turns this warning off.`,
+    `Drain it before, on a server: sudo k3s kubectl drain ${node} --ignore-daemonsets, and afterwards sudo k3s kubectl uncordon ${node}. drain: false turns this warning off.`,
   example: { node: 'node1' },
 });
 

@@ -31,6 +31,7 @@ it.each(['tokenRotate', 'voterCondition', 'agentCertificateRotate'] as const)(
 
 it.each([
   ['v1.30.6+k3s1', 'disarmsOnlyOwnAlarm', 'v1.30.7+k3s1'],
+  ['v1.31.0+k3s1', 'rotateKeys', 'v1.31.1+k3s1'],
   ['v1.31.2+k3s1', 'disarmsOnlyOwnAlarm', 'v1.31.3+k3s1'],
   ['v1.31.14+k3s1', 'copiesOnlyEtcdDatabase', 'v1.33.9+k3s1'],
   ['v1.35.0+k3s1', 'enableEncryptionLater', 'v1.35.0+k3s3'],
