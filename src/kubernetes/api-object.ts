@@ -15,6 +15,7 @@ export interface ManagedFields {
   readonly manager?: string;
   readonly operation?: string;
   readonly subresource?: string;
+  readonly time?: string;
   readonly fieldsV1?: Readonly<Record<string, object>>;
 }
 
@@ -85,6 +86,13 @@ export function conditionOf(
 export function secondsOf(time: string | null | undefined): number | undefined {
   const ms = Date.parse(time ?? '');
   return Number.isNaN(ms) ? undefined : ms / 1000;
+}
+
+/** When an object or its status was last changed, in seconds since 1970. */
+export function lastWriteS({ creationTimestamp, managedFields = [] }: Metadata): number {
+  return Math.max(
+    ...[creationTimestamp, ...managedFields.map(({ time }) => time)].map((time) => secondsOf(time) ?? 0),
+  );
 }
 
 /** Reads JSON in an annotation or another text field. @param otherwise for null, and for a string that is not JSON */

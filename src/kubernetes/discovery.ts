@@ -54,7 +54,7 @@ export class Discovery {
   constructor(private readonly api: Api) {}
 
   /** `undefined` if it is not served. */
-  async ofKind(apiVersion: string, kind: string): Promise<Resource | undefined> {
+  async ofKind(apiVersion: string, kind: string): Promise<ServedResource | undefined> {
     return (await this.#ofVersion(apiVersion)).find((resource) => resource.kind === kind);
   }
 

@@ -14,6 +14,7 @@ import type { StampedEvent } from '../engine/event.ts';
 import { problemIn, type ShownProblem } from '../engine/events/event-error.ts';
 import { countPlan, type PlanCounts } from '../engine/events/plan-counts.ts';
 import { stepNamed } from '../k3s/all-steps/step-library.ts';
+import { k3sFirstNodeStep } from '../k3s/node/node-name-steps.ts';
 import { journalFolder } from '../k3s/operation/journals.ts';
 import { lostSnapshotsSubject } from '../k3s/removal/lost-snapshots.ts';
 import { k3sUnmanagedNodesStep } from '../k3s/removal/unmanaged-nodes.ts';
@@ -106,7 +107,10 @@ export function summarizePlan(events: readonly StampedEvent[]): PlanSummary {
         ? []
         : [`Decided only after these changes: ${undecidedText(unmentioned)}.`]),
       ...rollouts.flatMap(({ strangers }) =>
-        strangers.length === 0 || changes.some(({ step }) => stepNamed(step) === k3sUnmanagedNodesStep)
+        strangers.length === 0 ||
+        changes.some(({ step }) =>
+          [k3sUnmanagedNodesStep, k3sFirstNodeStep].some((one) => one === stepNamed(step)),
+        )
           ? []
           : [`Not in the inventory, and left alone: ${allHosts(strangers)}.`],
       ),

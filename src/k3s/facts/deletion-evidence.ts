@@ -153,7 +153,7 @@ function hasOnlyStateless(status: unknown): boolean {
  * The label `app.kubernetes.io/managed-by` proves nothing, because the output of `helm template` has it too. The controllers of Flux,
  * Argo CD and k3s are field managers of their own custom resources, whoever applies those.
  */
-function managerOf(group: string, { metadata }: ApiObject): string {
+export function managerOf(group: string, { metadata }: ApiObject): string {
   const { labels = {}, annotations = {}, managedFields = [] } = metadata;
   const writers = gitOpsGroups.test(group) || group === 'helm.cattle.io' ? [] : managedFields;
   const isWrittenBy = (name: RegExp): boolean => writers.some(({ manager = '' }) => name.test(manager));

@@ -4,17 +4,20 @@ import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
 import { oncePer } from '../../core/once-per.ts';
 import { sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
-import type { Wait } from '../../engine/action.ts';
+import { nameList } from '../../core/wording.ts';
+import type { Action, Request, Wait } from '../../engine/action.ts';
 import { ask, askControl } from '../../engine/fact.ts';
 import { hostless } from '../../engine/phrase.ts';
 import { change, type HostView, type Plan, unchanged } from '../../engine/step.ts';
+import { mergePatch } from '../../kubernetes/api-write.ts';
+import { addonPath } from '../addons/facts/owned-objects.ts';
 import { importsInCluster } from '../node/import-watch.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { manifestsFolder } from '../node/manifests-folder.ts';
 import { k3sNode } from '../node/node.ts';
 import { waitOnApi } from '../node/wait-obstacles.ts';
-import { disabledComponents } from '../rules/addons.ts';
-import { manifestFailed, manifestWaitFailed } from './error-codes.ts';
+import { addonOf, disabledComponents } from '../rules/addons.ts';
+import { claimsCreatedEmpty, manifestFailed, manifestWaitFailed } from './error-codes.ts';
 import {
   airgapManifests,
   type LocalManifest,
@@ -23,6 +26,7 @@ import {
   manifestErrors,
 } from './facts/local-manifests.ts';
 import { type ManifestState, type ManifestStates, manifestStates } from './facts/manifest-states.ts';
+import { type IncompleteManifest, incompleteManifests } from './facts/missing-objects.ts';
 import { failureGraceS } from './rules/manifest-failures.ts';
 import { parseManifest } from './rules/manifest-objects.ts';
 
@@ -38,6 +42,7 @@ interface Observed {
   readonly airgap?: LocalManifests;
   readonly digests?: FileDigests;
   readonly states?: ManifestStates;
+  readonly incomplete?: readonly IncompleteManifest[];
 }
 
 /** Runs on one server of the cluster, after the charts, whose namespaces and kinds a manifest may need: `run_once`. */
@@ -46,7 +51,7 @@ export const k3sAppliedManifestsStep = k3sStep<typeof args, Observed>({
   nodeEffect: 'live',
   k3s: { rollout: { mayRestoreWorkloads: true }, isDocumented: true },
   summary:
-    "k3s has applied the manifests that `k3s_manifests` wrote. Waits for that, at most node_ready_timeout, and fails with k3s' own reason.",
+    "k3s has applied the manifests that `k3s_manifests` wrote, and again those of which an object is missing. Waits for that, at most node_ready_timeout, and fails with k3s' own reason.",
   does: ({ state }) => hostless(state === 'checked' ? 'check the manifests' : 'apply the manifests'),
   args,
   examples: [
@@ -58,15 +63,17 @@ export const k3sAppliedManifestsStep = k3sStep<typeof args, Observed>({
     if (role !== 'server' || (settings.extraManifests.length === 0 && settings.airgapDir === undefined))
       return {};
     const directory = manifestsFolder(host);
+    const local = localManifests(settings.extraManifests, host);
+    const airgap = airgapManifests(settings.airgapDir, host);
     return {
-      local: askControl(localManifests(settings.extraManifests, host)),
-      airgap: askControl(airgapManifests(settings.airgapDir, host)),
+      local: askControl(local),
+      airgap: askControl(airgap),
       ...(state === 'checked'
         ? { digests: ask(fileDigests(directory)) }
-        : { states: ask(manifestStates(directory)) }),
+        : { states: ask(manifestStates(directory)), incomplete: ask(incompleteManifests([local, airgap])) }),
     };
   },
-  plan({ local = [], airgap = [], digests, states }, _args, host): Plan<Observed> {
+  plan({ local = [], airgap = [], digests, states, incomplete = [] }, _args, host): Plan<Observed> {
     const desired = [...local, ...airgap];
     if (desired.length === 0) return unchanged('there are no extra manifests');
     if (states === undefined) {
@@ -88,30 +95,60 @@ export const k3sAppliedManifestsStep = k3sStep<typeof args, Observed>({
     }
     const unapplied = unappliedIn(states.manifests, desired);
     const hasFailed = unapplied.some(({ state }) => state === 'failed');
-    if (unapplied.length === 0) return unchanged('k3s has applied all manifests');
-    if (isPlan && !hasFailed) return unchanged(describedManifests(unapplied));
-    const paths = unapplied.map(({ name }) => `${manifestsFolder(host)}/${name}`);
+    const gaps = incomplete.filter(({ name }) =>
+      states.manifests.some((one) => one.name === name && one.state === 'applied'),
+    );
+    const names = [...unapplied, ...gaps].map(({ name }) => name);
+    const isChange = hasFailed || gaps.length > 0;
+    if (names.length === 0) return unchanged('k3s has applied all manifests');
+    if (isPlan && !isChange) return unchanged(describedManifests(unapplied));
+    const paths = names.map((name) => `${manifestsFolder(host)}/${name}`);
+    const claims = gaps.flatMap(({ newClaims }) => newClaims);
     const applied = states.manifests.map(({ name }) => ({ name, state: 'applied', reason: '' }) as const);
+    const wait = appliedWait(desired, host);
+    const [first = wait, ...rest]: readonly Action[] = [
+      ...gaps.map(forgetChecksum),
+      // k3s ignores a file whose mtime is unchanged, even if its Addon was deleted. A new mtime also discards earlier failures.
+      {
+        kind: 'run',
+        what: `have k3s apply ${names.join(', ')}`,
+        danger: 'none',
+        script: sh`touch -c ${paths}`,
+      },
+      wait,
+    ];
     return change(
-      describedManifests(unapplied),
       [
-        // k3s ignores a file whose mtime is unchanged, even if its Addon was deleted. A new mtime also discards earlier failures.
-        {
-          kind: 'run',
-          what: `have k3s apply ${unapplied.map(({ name }) => name).join(', ')}`,
-          danger: 'none',
-          script: sh`touch -c ${paths}`,
-        },
-        appliedWait(desired, host),
-      ],
+        describedManifests(unapplied),
+        ...gaps.map(({ name, missing }) => `the cluster lacks ${nameList(missing)} of ${name}`),
+      ]
+        .filter(Boolean)
+        .join('; '),
+      [first, ...rest],
       {
         touches: ['kubernetes:*'],
-        after: { states: { manifests: applied } },
-        ...(hasFailed ? {} : { changesNothing: true as const }),
+        after: { states: { manifests: applied }, incomplete: [] },
+        ...(gaps.length === 0 ? {} : { does: gaps.map(repairPhrase) }),
+        ...(claims.length === 0 ? {} : { warning: claimsCreatedEmpty({ claims }) }),
+        ...(isChange ? {} : { changesNothing: true as const }),
       },
     );
   },
 });
+
+/** While k3s runs, it skips a file whose checksum its Addon has. */
+function forgetChecksum({ name }: IncompleteManifest): Request {
+  return {
+    kind: 'request',
+    what: `reset the checksum of the Addon ${addonOf(name)}`,
+    writes: [mergePatch(addonPath(addonOf(name)), { spec: { checksum: '' } })],
+  };
+}
+
+function repairPhrase({ name, missing, rerunJobs }: IncompleteManifest): string {
+  const jobs = rerunJobs.length === 0 ? '' : `, and run the Job ${nameList(rerunJobs)} again`;
+  return `apply ${name} again, to create ${nameList(missing)}${jobs}`;
+}
 
 function unappliedIn(states: readonly ManifestState[], desired: LocalManifests): readonly ManifestState[] {
   return states.filter(

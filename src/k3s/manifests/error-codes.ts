@@ -1,6 +1,7 @@
 import { declareError } from '../../core/declare-error.ts';
 import { fileUnreadable } from '../../core/error-codes.ts';
 import { groupBy } from '../../core/grouping.ts';
+import { nameList } from '../../core/wording.ts';
 import { manifestReplacesAddon } from '../rules/error-codes.ts';
 import { type NamedObject, objectNames } from './kept-data.ts';
 
@@ -19,6 +20,14 @@ export const manifestWaitFailed = manifestFailed.variant({
   message: ({ reason }: { reason: string }) => reason,
   fix: correctManifest,
   example: { reason: 'k3s has not applied shop.yaml yet' },
+});
+
+export const claimsCreatedEmpty = declareError('CLAIMS_EMPTY', {
+  explanation:
+    'Objects of a manifest were deleted from the cluster, and `fleet up` creates them again. That does not bring back the data of their claims. This is a warning.',
+  message: ({ claims }: { claims: readonly string[] }) => `new claims are empty: ${nameList(claims)}`,
+  fix: 'Restore their data from a backup. A volume with the reclaim policy Retain may still have it: sudo k3s kubectl get pv',
+  example: { claims: ['shop/data-db-0'] },
 });
 
 export const manifestInvalid = declareError('MANIFEST_INVALID', {

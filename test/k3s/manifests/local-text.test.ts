@@ -54,6 +54,7 @@ test('while the API is down, a run only waits for the manifests', async () => {
     local: await localManifests([path], host).read(),
     airgap: [],
     states: { unavailable: 'refused' },
+    incomplete: [],
   };
   expect(decided(k3sAppliedManifestsStep, observed, host)).toMatchObject({
     does: ['wait for k3s to apply the manifests'],

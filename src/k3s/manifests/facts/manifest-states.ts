@@ -2,6 +2,7 @@ import { linesOf } from '../../../ansible/facts/answer-lines.ts';
 import { sh } from '../../../core/shell.ts';
 import type { ApiFact, Fact } from '../../../engine/fact.ts';
 import { type ApiObject, apiPath, secondsOf } from '../../../kubernetes/api-object.ts';
+import type { Api } from '../../../kubernetes/api-reader.ts';
 import { addonPath } from '../../addons/facts/owned-objects.ts';
 import { addonOf, isManifest, packagedFiles } from '../../rules/addons.ts';
 
@@ -36,7 +37,7 @@ export function manifestStates(directory: string): ApiFact<ManifestStates> {
     read: async (api, onHost) => {
       const disk = await onHost(manifestsOnDisk(directory));
       if (disk.files.length === 0) return { manifests: [] };
-      const checksums = new Map(await api.list({ path: addonPath(), pick: checksumOf }));
+      const checksums = await addonChecksums(api);
       const manifests = statesOf(disk, checksums, []);
       // No event overrules that, and a list of events is read from the datastore.
       if (manifests.every(({ state }) => state === 'applied')) return { manifests };
@@ -99,6 +100,11 @@ now=$(date +%s); echo "now $now"
     }),
     volatile: true,
   };
+}
+
+/** By Addon: the checksum of the file that k3s has last applied in full. */
+export async function addonChecksums(api: Api): Promise<ReadonlyMap<string, string | undefined>> {
+  return new Map(await api.list({ path: addonPath(), pick: checksumOf }));
 }
 
 function checksumOf({

@@ -59,6 +59,20 @@ export function parseManifest(
   return { objects, problems };
 }
 
+/** The lines of a document's top-level keys `apiVersion`, `kind` and `metadata`. */
+const headLines = /^(?:apiVersion|kind|metadata):.*(?:\r?\n(?:[ \t#].*)?(?=\r?\n|$(?![\s\S])))*/gm;
+
+/** The objects of a manifest without `spec` and the like, which are most of its text. Lists and JSON are parsed whole. */
+export function objectHeads(content: string | Secret): readonly ManifestObject[] {
+  return reveal(content)
+    .split(/(?<=^|\n)(?=---)/)
+    .flatMap((document) => {
+      const parts = /^items:/m.test(document) ? [] : (document.match(headLines) ?? []);
+      const head = parts.length === 3 ? parseManifest(parts.join('\n')) : undefined;
+      return (head?.problems.length === 0 ? head : parseManifest(document)).objects;
+    });
+}
+
 function parseDocument(document: string, first: number): ParsedManifest {
   const { value, findings } = readGoYaml(document);
   const finding = findings.find(({ kind }) => kind !== 'documents');
