@@ -15,7 +15,7 @@ less bc uuidgen xxd hexdump`.split(/\s+/);
 
 /** The files that may run such a program, because they do without it or report that it is missing. */
 const handled: Readonly<Record<string, string>> = {
-  bash: 'reach connect api-vip find-filters test-copy relay-script',
+  bash: 'reach connect connections api-vip find-filters test-copy relay-script',
   curl: 'download-script download-source etcd-requests file-server-script stop-container',
   flock: 'lock-scripts',
   getent: 'reach requirements leftovers user-kubectl find-filters resolve-paths',

@@ -216,7 +216,7 @@ ip address add 10.10.0.${index + 1}/24 dev eth1; ip address add fd00:10::${index
       await onAll(lab, () => firewall);
       await up(lab);
       await expectPodsToTalk(lab);
-      expect(await podNetwork(lab)).toMatchObject({ state: 'ok', passed: 6 });
+      expect(await podNetwork(lab)).toMatchObject({ state: 'ok', passed: 8 });
       await on(
         lab,
         'server-1',
@@ -227,7 +227,7 @@ END`,
       );
       await expect
         .poll(() => podNetwork(lab), { timeout: 60_000 })
-        .toMatchObject({ failures: [], passed: 5, untested: 'a NetworkPolicy keeps nodes from cluster DNS' });
+        .toMatchObject({ failures: [], untested: 'a NetworkPolicy selects the pods of cluster DNS' });
       await up(lab);
     },
   );

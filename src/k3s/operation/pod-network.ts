@@ -54,10 +54,10 @@ export async function verifyPodNetwork(
   if (request === undefined) return;
   const { signal } = context;
   const patienceMs = hasChanged ? startPatienceMs : 0;
-  const onWait = (reason: string): void =>
-    note(context, `waiting for up to ${formatDeadline(scaled(patienceMs))}: ${reason}`);
+  const onWait = (reason: string, forMs: number): void =>
+    note(context, `waiting for up to ${formatDeadline(scaled(forMs))}: ${reason}`);
   const result = await unlessAborted(signal, () =>
-    testPodNetwork(reader, { ...request, patienceMs, signal, onWait }),
+    testPodNetwork(reader, { ...request, patienceMs, awaitsStart: true, signal, onWait }),
   );
   if (result?.untested !== undefined) note(context, untestedLine(result.untested));
   if (result === undefined || result.failures.length === 0) return;

@@ -103,14 +103,19 @@ export class PathWatch {
 
   async #require(paths: readonly Path[], changed: readonly string[], patienceMs: number): Promise<void> {
     if (paths.length === 0) return;
-    const wait = { host: changed[0] ?? '', what: 'the pod network', deadlineMs: patienceMs };
     let reportEnd = (): void => {};
-    const onWait = (reason: string): void => {
-      reportEnd = this.run.announceWait(wait, reason);
+    const onWait = (reason: string, deadlineMs: number): void => {
+      reportEnd = this.run.announceWait(
+        { host: changed[0] ?? '', what: 'the pod network', deadlineMs },
+        reason,
+      );
     };
-    const result = await this.#test(this.#hostsOf(paths), { paths, patienceMs, onWait }).finally(() =>
-      reportEnd(),
-    );
+    const result = await this.#test(this.#hostsOf(paths), {
+      paths,
+      patienceMs,
+      awaitsStart: true,
+      onWait,
+    }).finally(() => reportEnd());
     const required = new Set(paths.map(keyOf));
     const failures = result?.failures.filter((failure) => required.has(keyOf(failure))) ?? [];
     if (failures.length > 0)

@@ -36,7 +36,7 @@ const example: Losses = {
 
 export const podNetworkBroken = declareError('POD_NETWORK_BROKEN', {
   explanation:
-    'Packets between the pods of two nodes, from a node to cluster DNS, or from the API server to a kubelet were lost repeatedly. docs/networks.md describes the test.',
+    'Packets between the pods of two nodes, to cluster DNS, from a pod to the API, or from the API server to a kubelet were lost repeatedly. docs/networks.md describes the test.',
   message: messageOf,
   fix: causesOf,
   example,

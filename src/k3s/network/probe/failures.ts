@@ -4,7 +4,14 @@ import { openingsOf } from '../../rules/network-needs.ts';
 import type { FlannelNode } from './facts/api-view.ts';
 import type { Connection } from './facts/connections.ts';
 import { keyOf, type Network, type Path, reverseOf, subnetOf } from './paths.ts';
-import { type Attempt, destinationOf, hasPodRoute, kubeletPort } from './verdict.ts';
+import {
+  type Attempt,
+  destinationOf,
+  type Evidence,
+  hasPodRoute,
+  kubeletPort,
+  serviceNames,
+} from './verdict.ts';
 
 /** Names the way of each lost path, and its likely cause. */
 
@@ -21,7 +28,7 @@ export interface PathFailure extends Path {
   readonly cause: string;
 }
 
-export interface Clues {
+export interface Clues extends Partial<Pick<Evidence, 'excuses' | 'rules'>> {
   readonly network: Network;
   /** By `keyOf`. */
   readonly passed: ReadonlyMap<string, Path>;
@@ -45,7 +52,9 @@ export function failuresOf(lost: readonly Attempt[], clues: Clues): readonly Pat
   const causes = new Map(ofPods.map(({ from, cause }) => [from, cause]));
   return [
     ...ofPods,
-    ...of('dns').map((attempt) => dnsFailure(attempt, causes.get(attempt.path.from))),
+    ...[...of('dns'), ...of('api')].map((attempt) =>
+      serviceFailure(attempt, clues, causes.get(attempt.path.from)),
+    ),
     ...of('kubelet').map((attempt) => kubeletFailure(attempt, clues)),
   ];
 }
@@ -145,16 +154,42 @@ function wrongCardOn(host: string, family: 4 | 6, clues: Clues): string | undefi
   return `flannel uses ${used} on ${host}, but the node's address is on ${desired}. Set flannel_iface: ${desired} for ${host}.`;
 }
 
-function dnsFailure({ path, connection }: Attempt, cause: string | undefined): PathFailure {
+const endings: Readonly<Partial<Record<Connection['end'], string>>> = {
+  refused: 'it is refused',
+  forbidden: 'a firewall rejects it',
+};
+
+function serviceFailure(
+  { path, connection, sender }: Attempt,
+  clues: Clues,
+  podsCause: string | undefined,
+): PathFailure {
+  const { from, to } = path;
+  const kind = path.kind === 'api' ? 'api' : 'dns';
+  const port = kind === 'api' ? '443/tcp' : sender === undefined ? '53/tcp' : '53/udp';
+  const rules = clues.rules?.get(from);
+  const hasRule = rules?.addresses.includes(to);
+  const endpoints = clues.excuses?.endpoints[kind].map(({ address }) => address) ?? [];
+  const evidence = [
+    endings[connection?.end ?? 'silent'] ?? 'no answer',
+    ...(endpoints.length === 0 ? [] : [`its endpoints are ${nameList(endpoints, 3)}`]),
+    ...(hasRule === undefined ? [] : [`${from} has ${hasRule ? 'the' : 'no'} rule of the Service`]),
+    ...(rules?.failedSync === undefined ? [] : [`kube-proxy reports ${rules.failedSync}`]),
+  ];
+  const cause =
+    hasRule === false || rules?.failedSync !== undefined
+      ? 'kube-proxy has not written its rules. Look for kube-proxy in the log of k3s, and run fleet check.'
+      : kind === 'api'
+        ? 'A firewall keeps pods from the API port of the servers: in FORWARD on their node, or in INPUT on a server. Run fleet check.'
+        : (podsCause ??
+          'A firewall rule in FORWARD, net.bridge.bridge-nf-call-iptables=0, or a wrong targetPort of the Service kube-dns. Run fleet check.');
   return {
     ...path,
     interface: connection?.interface,
-    address: path.to,
-    port: '53/tcp',
-    message: `${path.from} does not reach cluster DNS at ${path.to} port 53/tcp`,
-    cause:
-      cause ??
-      'A firewall drops the traffic of Services, or the rules of kube-proxy are missing. Run fleet check, and look for kube-proxy in the log of k3s.',
+    address: to,
+    port,
+    message: `${sender === undefined ? from : `the pod ${sender.pod} on ${from}`} does not reach ${serviceNames[kind]} at ${to} port ${port} (${evidence.join('; ')})`,
+    cause,
   };
 }
 
@@ -180,7 +215,9 @@ export function scopeOf(failures: readonly Path[], passed: readonly Path[]): str
   if (lost === undefined || working === undefined || lost.length === 0)
     return failures.some(({ kind }) => kind === 'dns')
       ? 'not all nodes reach cluster DNS'
-      : 'the API server does not reach all kubelets';
+      : failures.some(({ kind }) => kind === 'api')
+        ? 'not all pods reach the API'
+        : 'the API server does not reach all kubelets';
   const ends = lost.flatMap(({ from, to, family }) => [
     { host: from, partner: to, family },
     { host: to, partner: from, family },

@@ -1,15 +1,19 @@
 import { isIP } from 'node:net';
 import { type Static, Type } from '@sinclair/typebox';
-import type { Attachment, Family, Subnet } from './facts/attachment.ts';
+import type { ServiceAddresses } from './facts/api-view.ts';
+import type { Attachment, Family, Sandbox, Subnet } from './facts/attachment.ts';
 
 /** Chooses the paths to test, so that the work of one node does not grow with the cluster. */
 
 export const pathSchema = Type.Object({
-  /** From a node to the pods of another, from a node to cluster DNS, or from an API server to a kubelet. */
-  kind: Type.Union([Type.Literal('pods'), Type.Literal('dns'), Type.Literal('kubelet')]),
+  /**
+   * From a node to the pods of another, from a node or one of its pods to cluster DNS, from a pod to the API's Service, or from an
+   * API server to a kubelet.
+   */
+  kind: Type.Union([Type.Literal('pods'), Type.Literal('dns'), Type.Literal('api'), Type.Literal('kubelet')]),
   /** Inventory names. */
   from: Type.String(),
-  /** For `dns`, the address of the Service. */
+  /** For `dns` and `api`, the address of the Service. */
   to: Type.String(),
   /** Only for `pods`. */
   family: Type.Optional(Type.Union([Type.Literal(4), Type.Literal(6)])),
@@ -31,7 +35,7 @@ export interface Network {
   readonly members: ReadonlyMap<string, Attachment>;
   /** The hosts whose API server answers. */
   readonly apiServers: readonly string[];
-  readonly dnsAddresses: readonly string[];
+  readonly services: ServiceAddresses;
   /** `unknown` if the inventory names no other plugin, and no node has flannel. */
   readonly plugin: 'flannel' | 'other' | 'unknown';
 }
@@ -40,11 +44,32 @@ export function subnetOf({ members }: Network, host: string, family: Family | un
   return members.get(host)?.subnets.find((subnet) => subnet.family === family);
 }
 
+export function isToService(path: Path): path is Path & { readonly kind: 'dns' | 'api' } {
+  return path.kind === 'dns' || path.kind === 'api';
+}
+
+/**
+ * The pod in which a path to a Service starts. One of kube-system has no sidecar that would see the packets. CoreDNS comes last, because
+ * a query to itself is translated in another way than those of its neighbors.
+ * @param unfit pods whose own rules explain a loss
+ */
+export function senderOf({ members }: Network, path: Path, unfit: ReadonlySet<string>): Sandbox | undefined {
+  if (!isToService(path)) return undefined;
+  const rank = ({ pod }: Sandbox): number =>
+    pod.startsWith('kube-system/') ? (pod.includes('/coredns-') ? 2 : 0) : 1;
+  return members
+    .get(path.from)
+    ?.sandboxes?.filter(
+      ({ pod, addresses }) => !unfit.has(pod) && addresses.some((one) => isIP(one) === isIP(path.to)),
+    )
+    .sort((one, other) => rank(one) - rank(other))[0];
+}
+
 const kubeletSample = 10;
 
 /** Each node tests three others. A connection crosses a link in both directions, so up to seven nodes have all their links tested. */
 export function firstPaths(network: Network): readonly Path[] {
-  const { members, apiServers, dnsAddresses, plugin } = network;
+  const { members, apiServers, services, plugin } = network;
   const hosts = [...members.keys()];
   const sampleSize = Math.min(kubeletSample, hosts.length);
   const kubeletsOf = (server: string, shift: number): readonly Path[] =>
@@ -55,9 +80,12 @@ export function firstPaths(network: Network): readonly Path[] {
     }));
   return [
     ...podPaths(network, hosts, (size) => [1, 2, Math.floor(size / 2)]),
-    ...(plugin === 'unknown' ? [] : hosts).flatMap((from) =>
-      dnsAddresses.map((to): Path => ({ kind: 'dns', from, to })),
-    ),
+    ...(plugin === 'unknown' ? [] : hosts).flatMap((from) => [
+      ...services.dns.map((to): Path => ({ kind: 'dns', from, to })),
+      ...(members.get(from)?.sandboxes?.length ? services.api : []).map(
+        (to): Path => ({ kind: 'api', from, to }),
+      ),
+    ]),
     ...apiServers.flatMap(kubeletsOf),
   ];
 }
@@ -91,7 +119,7 @@ function podPaths(
   const found = new Set(
     [...network.members.values()].flatMap(({ subnets }) => subnets.map((one) => one.family)),
   );
-  const families = found.size > 0 ? [...found] : [isIP(network.dnsAddresses[0] ?? '') === 6 ? 6 : 4];
+  const families = found.size > 0 ? [...found] : [isIP(network.services.dns[0] ?? '') === 6 ? 6 : 4];
   return (families as readonly Family[]).flatMap((family) => {
     const ring = hosts.filter((host) => receives(network, host, family));
     const places = new Map(ring.map((host, place) => [host, place]));

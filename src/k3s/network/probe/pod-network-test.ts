@@ -7,12 +7,23 @@ import { pause } from '../../../engine/hosts/interruption.ts';
 import { inUse } from '../../facts/in-use.ts';
 import { k3sNodes } from '../../facts/nodes.ts';
 import type { Role } from '../../rules/paths.ts';
-import { dnsAddresses, excuses, flannelNodes, kubeletAnswers } from './facts/api-view.ts';
-import { type Attachment, attachment } from './facts/attachment.ts';
+import { flannelNodes, kubeletAnswers, noServices, serviceAddresses } from './facts/api-view.ts';
+import { type Attachment, attachment, startMinutes } from './facts/attachment.ts';
 import { type Connection, connectionsTo, type Destination } from './facts/connections.ts';
+import { excuses } from './facts/excuses.ts';
+import { proxyRules } from './facts/proxy-rules.ts';
 import { failuresOf, flannelOn, isSplit, type PathFailure, scopeOf } from './failures.ts';
-import { firstPaths, furtherPaths, keyOf, type Network, type Path, reverseOf } from './paths.ts';
-import { type Attempt, destinationOf, hasPassed, kubeletPort, verdictOn } from './verdict.ts';
+import {
+  firstPaths,
+  furtherPaths,
+  isToService,
+  keyOf,
+  type Network,
+  type Path,
+  reverseOf,
+  senderOf,
+} from './paths.ts';
+import { type Attempt, destinationOf, type Evidence, hasPassed, kubeletPort, verdictOn } from './verdict.ts';
 
 /** Sends the packets, in rounds. paths.ts, verdict.ts and failures.ts decide. It changes nothing. */
 
@@ -32,10 +43,12 @@ export interface TestRequest {
   readonly paths?: readonly Path[] | undefined;
   /** Lost paths are repeated for at least this long, since nodes that have just started need some seconds. */
   readonly patienceMs?: number;
+  /** Repeats the paths of a cluster that is still starting, for up to `startMinutes`. */
+  readonly awaitsStart?: boolean;
   /** Only finds out which paths work, in one round. */
   readonly isBaseline?: boolean;
-  /** Called once, if lost paths are repeated. */
-  readonly onWait?: (reason: string) => void;
+  /** Called once, if lost paths are repeated. `forMs` is not scaled. */
+  readonly onWait?: (reason: string, forMs: number) => void;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -48,6 +61,8 @@ export interface PodNetworkResult {
   readonly isSplit: boolean;
   /** Why some or all paths could not be shown either way, in one line. */
   readonly untested: string | undefined;
+  /** Set if a path does not work yet, because k3s has just started. */
+  readonly starting?: string | undefined;
 }
 
 type Failures = Pick<PodNetworkResult, 'failures' | 'isSplit'>;
@@ -61,8 +76,19 @@ const leastRoundMs = 1000;
 
 interface ObservedNetwork extends Network {
   readonly downNodes: ReadonlySet<string>;
+  readonly hasDownServer: boolean;
   readonly nodeCount: number;
 }
+
+interface Judgment {
+  readonly lost: readonly Attempt[];
+  readonly doubts: readonly string[];
+  readonly starting: string | undefined;
+  readonly evidence: Evidence & { readonly after: ObservedNetwork };
+}
+
+/** How often the pod that sends is exchanged in one round, before the node itself sends. */
+const maxSenderChanges = 2;
 
 /** @returns `undefined` if no API server answers: then nothing is known about the nodes */
 export async function testPodNetwork(
@@ -76,6 +102,8 @@ export async function testPodNetwork(
 
 class PodNetworkTest {
   readonly #passed = new Map<string, Path>();
+  /** The pods whose NetworkPolicy or own firewall would explain a loss. */
+  readonly #unfit = new Set<string>();
 
   constructor(
     private readonly reader: FactReader,
@@ -87,14 +115,14 @@ class PodNetworkTest {
     const { reader, request } = this;
     const answers = await Promise.all(
       request.hosts.map(async ({ name, role, hasApi, dataFolder, systemdDir }) => {
-        const [service, attached, listed, dns] = await Promise.all([
+        const [service, attached, listed, services] = await Promise.all([
           reader[how](name, inUse(role, systemdDir)),
           reader.askAgain(name, attachment(dataFolder)),
           hasApi ? reader[how](name, k3sNodes) : undefined,
-          hasApi ? reader[how](name, dnsAddresses) : undefined,
+          hasApi ? reader[how](name, serviceAddresses) : undefined,
         ]);
         const nodes = listed !== undefined && 'nodes' in listed ? listed.nodes : undefined;
-        return { name, runs: service?.state === 'active', attached, nodes, dns };
+        return { name, runs: service?.state === 'active', attached, nodes, services, hasApi };
       }),
     );
     const servers = answers.filter(({ runs, nodes }) => runs && nodes !== undefined);
@@ -109,9 +137,12 @@ class PodNetworkTest {
     return {
       members,
       apiServers: servers.map(({ name }) => name),
-      dnsAddresses: servers[0]?.dns ?? [],
+      services: servers[0]?.services ?? noServices,
       plugin: request.hasOtherPlugin ? 'other' : hasFlannel ? 'flannel' : 'unknown',
       nodeCount: nodes.length,
+      hasDownServer:
+        answers.filter(({ hasApi, attached }) => hasApi && attached?.node !== '').length > servers.length ||
+        nodes.some(({ controlPlane, ready }) => controlPlane && !ready),
       downNodes: new Set([
         ...nodes.flatMap(({ name, ready }) => (ready ? [] : name)),
         // The API shows a node as Ready for 40 s after its k3s has ended.
@@ -125,26 +156,75 @@ class PodNetworkTest {
 
   async run(first: ObservedNetwork): Promise<PodNetworkResult> {
     const { paths, patienceMs = 0, isBaseline, onWait, signal = new AbortController().signal } = this.request;
-    const endMs = awakeMs() + scaled(patienceMs);
+    const startMs = this.request.awaitsStart ? startMinutes * 60_000 : 0;
+    const [endMs, startEndMs] = [awakeMs() + scaled(patienceMs), awakeMs() + scaled(startMs)];
     let network = first;
     let pending = paths ?? firstPaths(first);
     const gaps = gapsIn(first, pending);
-    for (let round = 1; ; round++) {
+    let isWaiting = false;
+    for (let round = 1, lostRounds = 0; ; round++) {
       const begunMs = awakeMs();
-      const open = await this.#send(network, pending);
-      if (open.length === 0 || isBaseline) return this.#result(noFailures, gaps);
-      const { lost, doubts, after } = await this.#judge(network, open);
-      const leastRounds =
-        lost.length > 0 || (patienceMs > 0 && network.plugin === 'flannel') ? roundsOfFailure : 1;
-      if (round >= leastRounds && (lost.length === 0 || awakeMs() >= endMs))
-        return this.#result(await this.#explain(network, lost), [...gaps, ...doubts]);
-      if (round === roundsOfFailure) onWait?.(scopeOf(pathsOf(lost), [...this.#passed.values()]));
+      const open = isBaseline
+        ? await this.#send(network, pending)
+        : await this.#sendFromFitPods(network, pending);
+      if (open.length === 0 || isBaseline)
+        return this.#result(noFailures, [...gaps, ...this.#senderGaps(network)]);
+      const { lost, doubts, starting, evidence } = await this.#judge(network, open);
+      const { after } = evidence;
+      // A path that was only starting gets its rounds afterwards.
+      lostRounds = starting === undefined || lost.length > 0 ? lostRounds + 1 : 0;
+      const isSettled =
+        lost.length > 0
+          ? lostRounds >= roundsOfFailure && awakeMs() >= endMs
+          : starting === undefined
+            ? round >= (patienceMs > 0 && network.plugin === 'flannel' ? roundsOfFailure : 1)
+            : awakeMs() >= startEndMs;
+      if (isSettled) {
+        const reasons = [...gaps, ...this.#senderGaps(network), ...doubts];
+        return this.#result(await this.#explain(network, lost, evidence), reasons, starting);
+      }
+      if (!isWaiting && round >= roundsOfFailure && (starting !== undefined || patienceMs > 0)) {
+        isWaiting = true;
+        if (starting !== undefined) onWait?.(starting, startMs);
+        else onWait?.(scopeOf(pathsOf(lost), [...this.#passed.values()]), patienceMs);
+      }
       const further = round === 1 ? furtherPaths(after, pathsOf(open)) : [];
       const next = new Map([...pathsOf(open), ...further].map((path) => [keyOf(path), path]));
       pending = [...next].flatMap(([key, path]) => (this.#passed.has(key) ? [] : path));
       network = after;
       await pause(Math.max(0, begunMs + leastRoundMs - awakeMs()), signal);
     }
+  }
+
+  /** A loss that the sending pod itself explains is repeated from another pod, or else from its node. */
+  async #sendFromFitPods(network: Network, paths: readonly Path[]): Promise<readonly Attempt[]> {
+    let open = await this.#send(network, paths);
+    if (open.every(({ sender }) => sender === undefined)) return open;
+    const found = await this.reader.askAgain(network.apiServers[0] ?? '', excuses);
+    for (const pod of found?.confinedPods ?? []) this.#unfit.add(pod);
+    for (let changes = 0; ; changes++) {
+      for (const { path, sender, connection } of open) {
+        if (sender === undefined || (connection?.end !== 'barred' && connection?.end !== 'unknown')) continue;
+        const all = network.members.get(path.from)?.sandboxes ?? [];
+        for (const { pod } of changes < maxSenderChanges ? [sender] : all) this.#unfit.add(pod);
+      }
+      const again = open.filter(({ sender }) => sender !== undefined && this.#unfit.has(sender.pod));
+      if (again.length === 0) return open;
+      open = [...open.filter((one) => !again.includes(one)), ...(await this.#send(network, pathsOf(again)))];
+    }
+  }
+
+  #senderGaps({ members }: Network): readonly string[] {
+    const hosts = [...members].flatMap(([host, { sandboxes = [] }]) =>
+      sandboxes.length > 0 && sandboxes.every(({ pod }) => this.#unfit.has(pod)) ? host : [],
+    );
+    return hosts.length === 0
+      ? []
+      : [`no pod on ${nameList(hosts)} is free to send, as under a NetworkPolicy`];
+  }
+
+  #dataFolderOf(host: string): string {
+    return this.request.hosts.find(({ name }) => name === host)?.dataFolder ?? '';
   }
 
   /** @returns the attempts that have not passed */
@@ -161,11 +241,17 @@ class PodNetworkTest {
     });
     const packets = paths.filter(({ kind }) => kind !== 'kubelet');
     const [connections, ...kubelets] = await Promise.all([
-      this.#connect(network, packets, (path) => destinationOf(network, path)),
+      this.#connect(network, packets, (path) =>
+        destinationOf(network, path, senderOf(network, path, this.#unfit)),
+      ),
       ...ofKubelets,
     ]);
     const attempts = [
-      ...packets.map((path) => ({ path, connection: connections.get(keyOf(path)) })),
+      ...packets.map((path) => ({
+        path,
+        sender: senderOf(network, path, this.#unfit),
+        connection: connections.get(keyOf(path)),
+      })),
       ...kubelets.flat(),
     ];
     for (const one of attempts) if (hasPassed(network, one)) this.#passed.set(keyOf(one.path), one.path);
@@ -183,7 +269,10 @@ class PodNetworkTest {
       return destination === undefined ? [] : { path, destination };
     });
     const results = groupBy(sent, ({ path }) => path.from).map(async (own) => {
-      const fact = connectionsTo(own.map(({ destination }) => destination));
+      const fact = connectionsTo(
+        this.#dataFolderOf(own[0].path.from),
+        own.map(({ destination }) => destination),
+      );
       const connections = await this.reader.askAgain(own[0].path.from, fact);
       return own.map(({ path }, index) => [keyOf(path), connections?.[index]] as const);
     });
@@ -191,10 +280,7 @@ class PodNetworkTest {
   }
 
   /** Observes the nodes again, because one that has gone off meanwhile explains a loss. */
-  async #judge(
-    before: ObservedNetwork,
-    attempts: readonly Attempt[],
-  ): Promise<{ lost: readonly Attempt[]; doubts: readonly string[]; after: ObservedNetwork }> {
+  async #judge(before: ObservedNetwork, attempts: readonly Attempt[]): Promise<Judgment> {
     const [server] = before.apiServers;
     const isNeeded = attempts.some(({ path, kubelet }) => path.kind !== 'kubelet' || kubelet?.end === 'lost');
     const [after, found] = isNeeded
@@ -203,21 +289,45 @@ class PodNetworkTest {
           server === undefined ? undefined : this.reader.askAgain(server, excuses),
         ])
       : [before, undefined];
-    const evidence = { before, after, passed: this.#passed, excuses: found, downNodes: after.downNodes };
+    const { downNodes, hasDownServer } = after;
+    const addresses = [
+      ...Object.values(after.services),
+      ...Object.values(found?.endpoints ?? {}).map((all) => all.map(({ address }) => address)),
+    ].flat();
+    const senders = new Set(
+      attempts.flatMap(({ path, connection }) => (isToService(path) && connection ? path.from : [])),
+    );
+    const reading = [
+      ...(found !== undefined && after.plugin === 'flannel' && addresses.length > 0 ? senders : []),
+    ].map(
+      async (host) =>
+        [host, await this.reader.askAgain(host, proxyRules(this.#dataFolderOf(host), addresses))] as const,
+    );
+    const rules = new Map(await Promise.all(reading));
+    const evidence = { before, after, passed: this.#passed, excuses: found, downNodes, hasDownServer, rules };
     const verdicts = attempts.map((attempt) => verdictOn(attempt, evidence));
     const lost = attempts.filter((_, index) => verdicts[index] === 'lost');
     const waysBack = new Set(lost.map(({ path }) => keyOf(reverseOf(path))));
     const doubts = attempts.flatMap(({ path }, index) => {
       const verdict = verdicts[index];
-      return typeof verdict === 'object' && !waysBack.has(keyOf(path)) ? verdict.untested : [];
+      return typeof verdict === 'object' && 'untested' in verdict && !waysBack.has(keyOf(path))
+        ? verdict.untested
+        : [];
     });
-    return { lost, doubts, after };
+    const [starting] = verdicts.flatMap((one) =>
+      typeof one === 'object' && 'starting' in one ? one.starting : [],
+    );
+    return { lost, doubts, starting, evidence };
   }
 
-  async #explain(network: Network, lost: readonly Attempt[]): Promise<Failures> {
+  async #explain(
+    network: Network,
+    lost: readonly Attempt[],
+    { excuses, rules }: Evidence,
+  ): Promise<Failures> {
     if (lost.length === 0) return noFailures;
     const flannel = (await this.reader.askAgain(network.apiServers[0] ?? '', flannelNodes)) ?? new Map();
-    const clues = { network, flannel, passed: this.#passed };
+    const clues = { network, flannel, passed: this.#passed, excuses, rules };
     const direct = await this.#connect(network, pathsOf(lost), ({ kind, to, family = 4 }) => {
       const address = kind === 'pods' ? flannelOn(clues, to)?.[family] : undefined;
       return address ? { address, port: kubeletPort } : undefined;
@@ -229,12 +339,14 @@ class PodNetworkTest {
     };
   }
 
-  #result({ failures, isSplit }: Failures, reasons: readonly string[]): PodNetworkResult {
+  #result({ failures, isSplit }: Failures, gaps: readonly string[], starting?: string): PodNetworkResult {
+    const reasons = starting === undefined ? gaps : [starting, ...gaps];
     const passed = [...this.#passed.values()];
     return {
       passed,
       failures,
       isSplit,
+      starting,
       scope: failures.length === 0 ? '' : scopeOf(failures, passed),
       untested: reasons.length === 0 ? undefined : [...new Set(reasons)].slice(0, 3).join('; '),
     };

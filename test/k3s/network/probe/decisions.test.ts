@@ -3,13 +3,13 @@ import { groupBy } from '../../../../src/core/grouping.ts';
 import type { FactReader } from '../../../../src/engine/fact.ts';
 import type { FlannelNode } from '../../../../src/k3s/network/probe/facts/api-view.ts';
 import {
-  dnsAddresses,
-  excuses,
   flannelNodes,
   kubeletAnswers,
+  serviceAddresses,
 } from '../../../../src/k3s/network/probe/facts/api-view.ts';
 import type { Attachment } from '../../../../src/k3s/network/probe/facts/attachment.ts';
 import type { Connection } from '../../../../src/k3s/network/probe/facts/connections.ts';
+import { excuses } from '../../../../src/k3s/network/probe/facts/excuses.ts';
 import { failuresOf, scopeOf } from '../../../../src/k3s/network/probe/failures.ts';
 import {
   firstPaths,
@@ -43,7 +43,7 @@ function networkOf(size: number, families: readonly (4 | 6)[] = [4]): Network {
   return {
     members: new Map(Array.from({ length: size }, (_, n) => [`n${n}`, member(n)])),
     apiServers: ['n0'],
-    dnsAddresses: ['10.43.0.10'],
+    services: { dns: ['10.43.0.10'], api: ['10.43.0.1'] },
     plugin: 'flannel',
   };
 }
@@ -123,7 +123,12 @@ describe('a lost connection to cluster DNS', () => {
       before: network,
       after: network,
       passed: new Map(passed.map((one) => [keyOf(one), one])),
-      excuses: { dnsNodes, hasPolicies: true },
+      excuses: {
+        endpoints: { dns: dnsNodes.map((node) => ({ node, address: '10.42.0.2', pod: 'coredns' })), api: [] },
+        hasPolicies: true,
+        confinedPods: [],
+        guardedDns: [],
+      },
       downNodes: new Set(down),
     };
     expect(verdictOn({ path, connection: silent }, evidence)).toEqual(verdict);
@@ -147,6 +152,38 @@ test.each([
   expect(await readFrom(served, kubeletAnswers(['n0', 'n1']))).toMatchObject([{ end: 'open' }, { end }]);
 });
 
+test('a kubelet is not blamed while the API server is slow itself', async () => {
+  const timeout = new ApiFailure('the API has not answered within 3 s', { reasons: ['Timeout'] });
+  const served = { '/api/v1/nodes/n0/proxy/healthz': timeout, '/api/v1/nodes/n0': timeout };
+  expect(await readFrom(served, kubeletAnswers(['n0']))).toMatchObject([{ end: 'slow' }]);
+});
+
+test.each<[string, object, string[], string[]]>([
+  ['flux-system', { policyTypes: ['Ingress', 'Egress'] }, [], []],
+  ['shop', { policyTypes: ['Ingress'] }, [], []],
+  ['shop', { policyTypes: ['Egress'] }, ['shop/web'], []],
+  ['shop', { policyTypes: ['Egress'], podSelector: { matchLabels: { app: 'db' } } }, [], []],
+  ['kube-system', { policyTypes: ['Ingress'] }, [], ['TCP', 'UDP']],
+  ['kube-system', { ingress: [{ ports: [{ port: 53, protocol: 'UDP' }] }] }, [], ['TCP']],
+  ['kube-system', { ingress: [{ from: [{ podSelector: {} }] }] }, [], ['TCP', 'UDP']],
+])(
+  'a policy in %s with %j excuses only the pods that it selects',
+  async (namespace, spec, confinedPods, guardedDns) => {
+    const served = {
+      '/apis/discovery.k8s.io/v1/namespaces/kube-system/endpointslices': [
+        { endpoints: [{ targetRef: { name: 'coredns-1' } }] },
+      ],
+      '/apis/discovery.k8s.io/v1/namespaces/default/endpointslices': [],
+      '/apis/networking.k8s.io/v1/networkpolicies': [{ metadata: { namespace }, spec }],
+      '/api/v1/pods': [
+        { metadata: { namespace: 'shop', name: 'web', labels: { app: 'web' } } },
+        { metadata: { namespace: 'kube-system', name: 'coredns-1' } },
+      ],
+    };
+    expect(await readFrom(served, excuses)).toMatchObject({ confinedPods, guardedDns });
+  },
+);
+
 test('the API tells the addresses and nodes of cluster DNS, and what flannel has announced', async () => {
   const annotations = {
     'flannel.alpha.coreos.com/backend-type': 'vxlan',
@@ -163,11 +200,15 @@ test('the API tells the addresses and nodes of cluster DNS, and what flannel has
       { endpoints: [{ nodeName: 'n0', conditions: { ready: false } }, { nodeName: 'n1' }] },
       { endpoints: null },
     ],
-    '/apis/networking.k8s.io/v1/networkpolicies?limit=1': { items: [{}] },
+    '/apis/discovery.k8s.io/v1/namespaces/default/endpointslices': [],
+    '/apis/networking.k8s.io/v1/networkpolicies': [],
     '/api/v1/nodes': [{ metadata: { name: 'n1', annotations }, status: { addresses } }],
   };
-  expect(await readFrom(served, dnsAddresses)).toEqual(['10.43.0.10']);
-  expect(await readFrom(served, excuses)).toEqual({ dnsNodes: ['n1'], hasPolicies: true });
+  expect(await readFrom(served, serviceAddresses)).toEqual({ dns: ['10.43.0.10'], api: [] });
+  expect(await readFrom(served, excuses)).toMatchObject({
+    endpoints: { dns: [{ node: 'n1' }] },
+    hasPolicies: false,
+  });
   expect(await readFrom({}, excuses)).toBeUndefined();
   expect((await readFrom(served, flannelNodes)).get('n1')).toEqual({
     name: 'n1',

@@ -14,6 +14,7 @@ interface Expected {
   readonly failed?: string;
   readonly scope?: RegExp;
   readonly cause?: RegExp;
+  readonly message?: RegExp;
   readonly untested?: string;
 }
 
@@ -21,15 +22,20 @@ type Row = readonly [name: string, given: Case, expected: Expected];
 
 const dropTunnel = (node: number, match = ''): string =>
   `at ${node} iptables -t raw -A PREROUTING -p udp --dport 8472 ${match} -j DROP`;
-const denyAll = [1, 2].map((node) => `at ${node} iptables -A FORWARD -o cni0 -j REJECT`).join('; ');
-const policy = 'a NetworkPolicy keeps nodes from cluster DNS';
+const denyAll = [1, 2]
+  .map((node) => `at ${node} iptables -A FORWARD -o cni0 -m conntrack --ctstate NEW -j REJECT`)
+  .join('; ');
+const selectsAll = { hasPolicies: true, guardedDns: ['TCP', 'UDP'] } as const;
+const policy = 'a NetworkPolicy selects the pods of cluster DNS';
 const ofThird = 'n1>n3 n2>n3 n3>dns n3>n1 n3>n2';
+const rejectPods = (node: number, chain: string): string =>
+  `at ${node} iptables -A ${chain} -i cni0 -m conntrack --ctstate NEW -j REJECT`;
 const tunnelDropped = /^8472\/udp is dropped/;
 
 const usual: readonly Row[] = [
   ['a healthy network', {}, {}],
   ['host-gw, where a node without pods has no address', { backend: 'host-gw' }, {}],
-  ['a policy that denies all', { fault: denyAll, hasPolicies: true }, { untested: policy }],
+  ['a policy that denies all', { fault: denyAll, excuses: selectsAll }, { untested: policy }],
   [
     'a firewall on a node without pods',
     { fault: 'at 3 iptables -A INPUT -i flannel.1 -p tcp --syn -j DROP' },
@@ -50,19 +56,72 @@ const usual: readonly Row[] = [
     { fault: 'at 3 ip route del 10.42.2.0/24' },
     { failed: 'n2>n3 n3>n2', cause: /n3 has lost flannel's routes/ },
   ],
+  [
+    'DNS over UDP is rejected, beside a policy that selects neither end',
+    { fault: 'at 1 iptables -A FORWARD -p udp --dport 53 -j REJECT', excuses: { hasPolicies: true } },
+    {
+      failed: 'n1>dns n2>dns',
+      message:
+        /^the pod shop\/pod1 on n1 .* port 53\/udp \(.*; its endpoints are 10\.42\.1\.3; n1 has the rule of the Service\)$/,
+    },
+  ],
+  [
+    'pods may not connect to their server',
+    { fault: rejectPods(1, 'INPUT') },
+    { failed: 'n1>api', scope: /the API/, message: /it is refused/ },
+  ],
+  ['a node forwards nothing of its pods', { fault: rejectPods(2, 'FORWARD') }, { failed: 'n2>api n2>dns' }],
+  [
+    'a firewall that drops the packets of its own host',
+    { fault: 'at 2 iptables -A OUTPUT -o flannel.1 -m conntrack --ctstate NEW -j DROP' },
+    { untested: 'the firewall of n2 drops its own packets' },
+  ],
+  [
+    'the endpoint of cluster DNS is a pod that a power cut has ended',
+    { fault: 'ip netns delete $id-coredns-1; at 1 ip link delete veth3; touch $dir/n1/flannel/subnet.env' },
+    { untested: 'the cluster is still starting: cluster DNS has the address of a pod that has ended' },
+  ],
   ['a node that stops meanwhile', { fault: dropTunnel(3), stopping: 'n3' }, { untested: 'n3 does not run' }],
 ];
 
 const further: readonly Row[] = [
-  ['BusyBox and a policy', { fault: denyAll, hasPolicies: true, hasOnlyBusyBox: true }, { untested: policy }],
-  ['host-gw and a policy', { backend: 'host-gw', fault: denyAll, hasPolicies: true }, { untested: policy }],
+  [
+    'BusyBox and a policy',
+    { fault: denyAll, excuses: selectsAll, hasOnlyBusyBox: true },
+    { untested: policy },
+  ],
+  ['host-gw and a policy', { backend: 'host-gw', fault: denyAll, excuses: selectsAll }, { untested: policy }],
   [
     'host-gw behind a firewall that lets only pods through',
     {
       backend: 'host-gw',
-      fault: 'at 2 iptables -A FORWARD -s 10.0.0.0/24 -j REJECT --reject-with icmp-admin-prohibited',
+      fault:
+        'at 2 iptables -A FORWARD -s 10.0.0.0/24 -m conntrack --ctstate NEW -j REJECT --reject-with icmp-admin-prohibited',
     },
     { untested: 'a firewall keeps nodes from the pods of n2' },
+  ],
+  [
+    'a bridge that bypasses iptables',
+    { fault: 'at 1 sysctl -qw net.bridge.bridge-nf-call-iptables=0' },
+    { failed: 'n1>dns', cause: /bridge-nf/ },
+  ],
+  [
+    'a policy that keeps the only pod of a node from sending',
+    { fault: rejectPods(2, 'FORWARD'), excuses: { confinedPods: ['shop/pod2'] } },
+    { untested: 'no pod on n2 is free to send, as under a NetworkPolicy' },
+  ],
+  [
+    'a pod with a firewall of its own',
+    {
+      fault:
+        'at pod1 iptables -A OUTPUT -m conntrack --ctstate NEW -j DROP; at 1 bridge link set dev veth3 hairpin on; at 1 iptables -t nat -A POSTROUTING -s 10.42.1.3 -d 10.42.1.3 -j MASQUERADE',
+    },
+    {},
+  ],
+  [
+    'kube-proxy has not caught up with a start',
+    { fault: 'at 2 iptables -t nat -F SERVICES; touch $dir/n1/flannel/subnet.env' },
+    { untested: 'the cluster is still starting: kube-proxy on n2 has no rule for cluster DNS yet' },
   ],
   ['host-gw without any pod', { backend: 'host-gw', pods: [] }, { untested: 'no node has a pod yet' }],
   [
@@ -82,7 +141,7 @@ const further: readonly Row[] = [
   [
     'a node that does not forward',
     { fault: 'at 2 sysctl -qw net.ipv4.ip_forward=0', pods: [1, 2, 3] },
-    { failed: 'n1>n2 n3>n2', cause: /^n2 does not forward/ },
+    { failed: 'n1>n2 n2>api n2>dns n3>n2', cause: /^n2 does not forward/ },
   ],
   [
     'a node that is not reached at all',
@@ -91,7 +150,7 @@ const further: readonly Row[] = [
   ],
   [
     'a node without the rules of kube-proxy',
-    { fault: 'at 3 iptables -t nat -F OUTPUT' },
+    { fault: 'at 3 iptables -t nat -F SERVICES' },
     { failed: 'n3>dns', scope: /cluster DNS/, cause: /kube-proxy/ },
   ],
   [
@@ -104,7 +163,7 @@ const further: readonly Row[] = [
     { fault: 'at 1 iptables -A FORWARD -j DROP', hasOtherPlugin: true },
     {
       untested:
-        'another network plugin than flannel carries the traffic of pods; its policies may keep nodes from cluster DNS',
+        'another network plugin than flannel carries the traffic of pods; its policies may keep pods from cluster DNS',
     },
   ],
 ];
@@ -116,12 +175,13 @@ for (const [rows, options] of withVariants(usual, further))
   }, () => {
     test.for(rows)('%s', async ([, given, expected], { expect }) => {
       const { failures = [], passed = [], scope, untested } = (await testedNamespaces(nodes, given)) ?? {};
-      const failed = failures.map(({ kind, from, to }) => `${from}>${kind === 'dns' ? kind : to}`);
+      const failed = failures.map(({ kind, from, to }) => `${from}>${kind === 'pods' ? to : kind}`);
       expect(failed.sort().join(' ')).toBe(expected.failed ?? '');
       expect(untested).toBe(expected.untested);
       expect(scope).toMatch(expected.scope ?? '');
       if (expected.cause !== undefined)
         expect(failures.map(({ cause }) => cause)).toContainEqual(expect.stringMatching(expected.cause));
+      if (expected.message !== undefined) expect(failures[0]?.message).toMatch(expected.message);
       if (Object.keys(expected).length === 0) expect(passed.length).toBeGreaterThanOrEqual(10);
     });
   });

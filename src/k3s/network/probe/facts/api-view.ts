@@ -1,64 +1,37 @@
 import { isIP } from 'node:net';
 import type { ApiFact } from '../../../../engine/fact.ts';
 import { ApiFailure } from '../../../../kubernetes/api-failure.ts';
-import { type ApiObject, apiPath, withQuery } from '../../../../kubernetes/api-object.ts';
+import { type ApiObject, apiPath } from '../../../../kubernetes/api-object.ts';
+import type { Api } from '../../../../kubernetes/api-reader.ts';
 
 /** What the API server knows about the pod network, and its own way to the kubelets. */
 
-/** The addresses of the Service of cluster DNS; empty without one. */
-export const dnsAddresses: ApiFact<readonly string[]> = {
-  key: 'k3s:dns-service',
+/** The addresses of the Services that every pod needs; empty for one that does not exist. */
+export type ServiceAddresses = Readonly<Record<'dns' | 'api', readonly string[]>>;
+
+export const noServices: ServiceAddresses = { dns: [], api: [] };
+
+export const serviceAddresses: ApiFact<ServiceAddresses> = {
+  key: 'k3s:service-addresses',
   volatile: 'cluster',
   read: async (api) => {
-    const path = apiPath('v1', 'services', { namespace: 'kube-system', name: 'kube-dns' });
-    const service = await api.get<ApiObject<{ readonly clusterIPs?: readonly string[] }>>(path);
-    return (service?.spec?.clusterIPs ?? []).filter((address) => isIP(address) !== 0);
-  },
-  unavailable: () => [],
-};
-
-interface EndpointSlice {
-  readonly endpoints?:
-    | readonly { readonly nodeName?: string; readonly conditions?: { ready?: boolean } }[]
-    | null;
-}
-
-/** Why a packet may be lost in a healthy network. */
-export interface Excuses {
-  /** The Nodes with a ready pod of cluster DNS. */
-  readonly dnsNodes: readonly string[];
-  readonly hasPolicies: boolean;
-}
-
-const dnsSlices = apiPath('discovery.k8s.io/v1', 'endpointslices', {
-  namespace: 'kube-system',
-  labelSelector: 'kubernetes.io/service-name=kube-dns',
-});
-const firstPolicy = withQuery(apiPath('networking.k8s.io/v1', 'networkpolicies'), { limit: '1' });
-
-/** `undefined` if the API does not answer. */
-export const excuses: ApiFact<Excuses | undefined> = {
-  key: 'k3s:dns-endpoints',
-  volatile: true,
-  read: async (api) => {
-    const [nodes, policies] = await Promise.all([
-      api.list({ path: dnsSlices, pick: readyNodesOf }),
-      api.get<{ readonly items?: readonly unknown[] | null }>(firstPolicy),
+    const addressesOf = async (namespace: string, name: string): Promise<readonly string[]> => {
+      const path = apiPath('v1', 'services', { namespace, name });
+      const service = await api.get<ApiObject<{ readonly clusterIPs?: readonly string[] }>>(path);
+      return (service?.spec?.clusterIPs ?? []).filter((address) => isIP(address) !== 0);
+    };
+    const [dns, ofApi] = await Promise.all([
+      addressesOf('kube-system', 'kube-dns'),
+      addressesOf('default', 'kubernetes'),
     ]);
-    return { dnsNodes: nodes.flat(), hasPolicies: (policies?.items ?? []).length > 0 };
+    return { dns, api: ofApi };
   },
-  unavailable: () => undefined,
+  unavailable: () => noServices,
 };
 
-function readyNodesOf({ endpoints }: EndpointSlice): readonly string[] {
-  return (endpoints ?? []).flatMap(({ nodeName = '', conditions }) =>
-    conditions?.ready === false ? [] : nodeName,
-  );
-}
-
-/** `lost`: the API server has tried, and has not reached the kubelet. */
+/** `lost`: the API server has tried, and has not reached the kubelet. `slow`: it is too slow to tell. */
 export interface KubeletAnswer {
-  readonly end: 'open' | 'lost' | 'unknown';
+  readonly end: 'open' | 'lost' | 'slow' | 'unknown';
   readonly error: string;
 }
 
@@ -69,16 +42,28 @@ export function kubeletAnswers(nodes: readonly string[]): ApiFact<readonly Kubel
   return {
     key: `k3s:kubelets:${nodes.join(',')}`,
     volatile: true,
-    read: (api) =>
-      Promise.all(
+    read: async (api) => {
+      const answers = await Promise.all(
         nodes.map((name) =>
           api
             .text(`${apiPath('v1', 'nodes', { name, subresource: 'proxy' })}/healthz`, kubeletTimeoutMs)
             .then((): KubeletAnswer => ({ end: 'open', error: '' }), failedAnswer),
         ),
-      ),
-    unavailable: (failure) => nodes.map(() => failedAnswer(failure)),
+      );
+      const lost = nodes.find((_name, index) => answers[index]?.end === 'lost');
+      if (lost === undefined || (await isQuick(api, lost))) return answers;
+      return answers.map((answer) => (answer.end === 'lost' ? { ...answer, end: 'slow' } : answer));
+    },
+    unavailable: ({ message }) => nodes.map(() => ({ end: 'unknown', error: message })),
   };
+}
+
+/** Whether the API server needs only a small part of the timeout for its own share: the lookup of the Node. */
+function isQuick(api: Api, name: string): Promise<boolean> {
+  return api.text(apiPath('v1', 'nodes', { name }), kubeletTimeoutMs / 3).then(
+    () => true,
+    (error: unknown) => failedAnswer(error).end !== 'lost',
+  );
 }
 
 /** The API server also answers 503 while it starts, so only the message tells that it has tried. */
