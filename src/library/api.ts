@@ -120,9 +120,11 @@ export interface ResetOptions extends OperationOptions {
   readonly confirm: Confirm;
   /** Must equal the name of the cluster. */
   readonly clusterName: string;
+  /** Leave the directories of local volumes on the hosts. */
+  readonly keepVolumes?: boolean;
 }
 
-export interface RestoreOptions extends ResetOptions {
+export interface RestoreOptions extends Omit<ResetOptions, 'keepVolumes'> {
   /** The name of a snapshot on a server, or the path of a local file. */
   readonly snapshot: string;
   /** The snapshot is in the object store. */
@@ -147,7 +149,7 @@ export interface RollbackOptions
 }
 
 export interface RecoverOptions
-  extends ResetOptions,
+  extends Omit<ResetOptions, 'keepVolumes'>,
     Pick<ApplyOptions, 'allowOlderCommit' | 'refuseOlderCommit'> {
   /** Hosts that are off and permanently lost. */
   readonly gone?: readonly string[];
@@ -204,14 +206,14 @@ export interface NodeStatus {
 }
 
 export interface Status {
-  /** The API responds, all nodes are ready, and no manifest, chart or scheduled snapshot has failed. With `waitMs` also: no problems. */
+  /** Nothing has failed: exit code 0 of `fleet status`. With `waitMs` also: nothing is starting. */
   readonly healthy: boolean;
   readonly nodes: readonly NodeStatus[];
   /** Nodes that are not in the inventory. */
   readonly unmanagedNodes: readonly string[];
   /** Everything that `waitMs` waits for, as text. */
   readonly problems: readonly string[];
-  /** Unreachable hosts, and failed manifests, charts and scheduled snapshots. */
+  /** Unreachable hosts, and what else has failed, except nodes that are not ready. */
   readonly errors: readonly ErrorDetails[];
   readonly warnings: readonly ErrorDetails[];
   /** The last entry of the history. */

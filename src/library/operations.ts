@@ -101,7 +101,10 @@ const planTypes: OptionTypes<PlanOptions> = {
   refuseOlderCommit: 'a boolean',
 };
 
-const resetTypes: OptionTypes<ResetOptions> = { confirm: ['a function'], clusterName: ['a string'] };
+const resetTypes: OptionTypes<Omit<ResetOptions, 'keepVolumes'>> = {
+  confirm: ['a function'],
+  clusterName: ['a string'],
+};
 
 /** The changes that `apply` would make. Changes nothing. */
 export function plan(cluster: Cluster, options: PlanOptions = {}): Promise<Plan> {
@@ -286,8 +289,12 @@ export function removeNodes(cluster: Cluster, options: RemoveOptions): Promise<R
 
 /** Removes k3s and all data of the cluster from its hosts. */
 export function reset(cluster: Cluster, options: ResetOptions): Promise<Result> {
-  return operate('reset', cluster, options, resetTypes, async (loaded, context) =>
-    resultOf(await resetCluster(loaded, options, context)),
+  return operate(
+    'reset',
+    cluster,
+    options,
+    { ...resetTypes, keepVolumes: 'a boolean' },
+    async (loaded, context) => resultOf(await resetCluster(loaded, options, context)),
   );
 }
 

@@ -15,7 +15,10 @@ export const operationCommands = [
     summary: 'Uninstall k3s from all hosts and delete the cluster data',
     details: 'Prompts for the cluster name as confirmation. With --yes, pass the name with --confirm.',
     groups: changeGroups,
-    flags: [confirm],
+    flags: [
+      confirm,
+      { flags: '--keep-volumes', description: 'Leave the directories of local volumes on the hosts.' },
+    ],
     usual: ['inventory', 'limit', 'check', 'confirm', 'yes'],
     examples: [
       ['Delete the cluster, after typing its name', 'fleet reset'],

@@ -9,7 +9,11 @@ export const reset: RunCommand = (invocation) =>
     async operation(loaded, options, context) {
       // The reset deletes the context that may have this name.
       const cluster = await loaded.shownName();
-      const { removed, ...outcome } = await resetCluster(loaded, options, context);
+      const { removed, ...outcome } = await resetCluster(
+        loaded,
+        { ...options, keepVolumes: invocation.flags.has('keepVolumes') },
+        context,
+      );
       return { ...outcome, removed: removed && { ...removed, cluster } };
     },
     requirements: existingCluster,

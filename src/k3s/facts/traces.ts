@@ -47,6 +47,8 @@ export interface K3sPlaces {
    * name of the Node are preserved.
    */
   readonly formerRole?: Role;
+  /** The local volumes are preserved. */
+  readonly keepsVolumes?: true;
 }
 
 /** Files of k3s and fleet on a host. */
@@ -128,6 +130,7 @@ export function walkOfAllFiles(places: K3sPlaces): ShellScript {
 cd /
 if ${hasOtherKubelet}; then other_kubelet=yes; fi
 ${places.formerRole === undefined ? [] : sh`keeps_volumes=yes keeps_identity=yes`}
+${places.keepsVolumes ? sh`keeps_volumes=yes` : []}
 ${readRecord}
 recorded=$recorded$(
   [ ! -r ${imagesRecordPath(images)} ] || while read -r _ _ _ _ _ name; do printf '%s\\n' ${images}/"$name"; done < ${imagesRecordPath(images)}

@@ -221,7 +221,10 @@ export const dataNotMounted = declareError('DATA_NOT_MOUNTED', {
 
 export const allDatabasesLost = clusterDataLost.variant({
   message: (details: Places) => `${missingText(details)}, and no other server has the data of the cluster`,
-  fix: 'Check that the right disks are mounted. If the data is lost, choose a snapshot in fleet snapshot ls or a file, and run `fleet snapshot restore NAME`. To give up the cluster and its local volumes: fleet reset, then fleet up.',
+  fix: 'Check that the right disks are mounted. If the data is lost, choose a snapshot in fleet snapshot ls or a file, and run `fleet snapshot restore NAME`. Without a snapshot the objects are lost. To begin anew, and keep the directories of the local volumes: fleet reset --keep-volumes, then fleet up; see docs/recovery.md.',
+  library: {
+    fix: 'Check that the right disks are mounted. If the data is lost, call restoreSnapshot. Without a snapshot, call reset with the option keepVolumes, then apply; see docs/recovery.md.',
+  },
   example: examplePlaces,
 });
 

@@ -30,6 +30,7 @@ const currentInputs = {
   /** The agents that `--limit` includes. */
   upgrade_agents: optionalList(),
 
+  keep_volumes: yesOrNo('fleet reset --keep-volumes'),
   stop_pods: yesOrNo('fleet stop --pods'),
   /** Only hosts with a pending reboot are rebooted. */
   reboot_if_needed: yesOrNo('fleet reboot --if-needed'),

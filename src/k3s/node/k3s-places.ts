@@ -1,4 +1,6 @@
+import type { HostView } from '../../engine/step.ts';
 import type { K3sPlaces, KeptPath } from '../facts/traces.ts';
+import { inputOf } from '../inventory/operation-inputs.ts';
 import { settingValues } from '../rules/effective-setting.ts';
 import { configPath, registriesPath } from '../rules/paths.ts';
 import { serverOf } from './cluster-nodes.ts';
@@ -9,13 +11,8 @@ import { k3sSetting, writtenSettings } from './written-settings.ts';
 /** The file locations that follow from a node's settings. */
 export function placesOf(node: K3sNodeView): K3sPlaces {
   const { settings, configText } = node;
-  const server = serverOf(node);
   const named: readonly (readonly [KeptPath['kind'], string | undefined])[] = [
-    // The servers decide this path for all nodes.
-    [
-      'storage',
-      k3sSetting(server, 'default-local-storage-path') ?? `${server.settings.k3sServerLocation}/storage`,
-    ],
+    ['storage', storageDirectoryOf(node)],
     ['snapshots', k3sSetting(node, 'etcd-snapshot-dir')],
     ['token', k3sSetting(node, 'token-file')],
     ['token', k3sSetting(node, 'agent-token-file')],
@@ -32,6 +29,17 @@ export function placesOf(node: K3sNodeView): K3sPlaces {
     ],
     named: named.flatMap(([kind, path]) => (path === undefined ? [] : [{ kind, path }])),
   };
+}
+
+/** Where the local-path provisioner makes volumes. The servers decide that for all nodes. */
+export function storageDirectoryOf(node: K3sNodeView): string {
+  const server = serverOf(node);
+  return k3sSetting(server, 'default-local-storage-path') ?? `${server.settings.k3sServerLocation}/storage`;
+}
+
+/** The files that an uninstall of this run concerns. */
+export function uninstalledPlacesOf(node: K3sNodeView, host: HostView): K3sPlaces {
+  return inputOf(host, 'keep_volumes') ? { ...placesOf(node), keepsVolumes: true } : placesOf(node);
 }
 
 /** k3s advertises routes in Tailscale only with `vpn-auth`. */

@@ -27,6 +27,8 @@ export interface DesiredCluster {
   readonly servers: readonly DesiredNode[];
   readonly agents: readonly DesiredNode[];
   readonly datastore: Datastore;
+  /** Of local volumes. Default: that of k3s. */
+  readonly storageDirectory?: string | undefined;
   /** The servers are managed elsewhere, and `servers` is empty. */
   readonly hasOutsideServers?: true;
 }

@@ -1,6 +1,6 @@
 import { declareError } from '../../core/declare-error.ts';
 import { slowHostAdvice } from '../../core/timeout-factor.ts';
-import { formatBytes } from '../../core/wording.ts';
+import { formatBytes, nameList } from '../../core/wording.ts';
 import { listed } from '../../core/words.ts';
 import { nodeNameTwice, serverNeeded } from '../inventory/error-codes.ts';
 import { formatInstant } from '../inventory/maintenance-window.ts';
@@ -293,13 +293,21 @@ export const bootstrapWithUnreachableHosts = clusterMayBeAway.variant({
   example: { unreachable: ['server2'], hasExternalDatastore: false },
 });
 
+const checkLostData =
+  'Check that the inventory names the right servers, and that their data disks are mounted.';
+const copyVolumes =
+  'New claims are empty: stop their pods, and copy the content of each old directory pvc-ID_NAMESPACE_CLAIM into the new one, as docs/recovery.md shows.';
+
 export const clusterDataLost = declareError('CLUSTER_DATA_LOST', {
   explanation:
     'There was a cluster, but no server has its database. A new cluster would have another CA, and none of the workloads.',
-  message: ({ agents, servers }: { agents: Hosts; servers: Hosts }) =>
-    `${listed(agents)} ${agents.length === 1 ? 'is an agent' : 'are agents'} of a cluster whose data no server has (${listed(servers)}): this would create a second, empty cluster`,
-  fix: "Check that the inventory names the right servers, and that their data disks are mounted. If the data is lost, restore a snapshot: fleet snapshot restore FILE. To discard the cluster, including the agents' local volumes: fleet reset, then fleet up.",
-  example: { agents: ['node1', 'node2'], servers: ['server1'] },
+  message: ({ agents, servers, storage }: { agents: Hosts; servers: Hosts; storage: string }) =>
+    `no server (${listed(servers)}) has the data of the cluster that ${nameList(agents, 12)} joined: its objects are lost. The local volumes of ${agents.length === 1 ? 'that agent' : 'these agents'} are still in ${storage}`,
+  fix: `${checkLostData} If you have a snapshot: fleet snapshot restore FILE. Otherwise begin anew, and keep the volumes: fleet reset --keep-volumes, then fleet up. ${copyVolumes}`,
+  library: {
+    fix: `${checkLostData} If you have a snapshot, call restoreSnapshot. Otherwise begin anew: call reset with the option keepVolumes, then apply. ${copyVolumes}`,
+  },
+  example: { agents: ['node1', 'node2'], servers: ['server1'], storage: '/var/lib/rancher/k3s/storage' },
 });
 
 /** `version` is the one that `host` would run. */

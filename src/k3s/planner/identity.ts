@@ -5,6 +5,7 @@ import {
   type ObservedServer,
   whySeveralClusters,
 } from '../rules/membership.ts';
+import { defaultDataFolder } from '../rules/paths.ts';
 import type { RefusedCluster } from './cluster-plan.ts';
 import {
   type ClusterView,
@@ -108,9 +109,16 @@ function whyNotBootstrap(view: ClusterView): RefusedCluster | undefined {
 }
 
 /** A new cluster has another CA, so the agents could not join it, and nothing that runs on them would be in it. */
-function whyAgentsWouldBeLost({ joinedAgents, servers }: ClusterView): RefusedCluster | undefined {
+function whyAgentsWouldBeLost({ joinedAgents, servers, desired }: ClusterView): RefusedCluster | undefined {
   if (joinedAgents.length === 0) return undefined;
-  return refused(clusterDataLost({ agents: joinedAgents, servers: hostsOf(servers) }), servers[0]?.host);
+  return refused(
+    clusterDataLost({
+      agents: joinedAgents,
+      servers: hostsOf(servers),
+      storage: desired.storageDirectory ?? `${defaultDataFolder}/storage`,
+    }),
+    servers[0]?.host,
+  );
 }
 
 /** Refuses up front if the membership step of a server would refuse later. */

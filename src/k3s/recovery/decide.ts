@@ -45,7 +45,7 @@ export function findCure(observed: ObservedNodes, { from, gone: declared = [] }:
   const undecided = conditionsOf(identity).find(
     ({ name }) => name === 'diverged' || (name === 'pending reset' && from === undefined),
   );
-  const refusal = admission('recover', identity).refusal ?? undecided?.problem;
+  const refusal = admission('recover', identity).refusal ?? undecided?.problem ?? observed.lost;
   if (refusal !== undefined) return refuse(refusal);
   const view = memberView(observed, identity);
   const at: Situation = { ...view, observed, from, gone: goneMachines(view, observed, declared) };

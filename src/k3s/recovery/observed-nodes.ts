@@ -1,3 +1,4 @@
+import type { DeclaredProblem } from '../../core/declare-error.ts';
 import { commaParts } from '../../core/words.ts';
 import type { AnyFact } from '../../engine/fact.ts';
 import { type EtcdHealth, etcdHealth } from '../facts/etcd-health.ts';
@@ -17,6 +18,7 @@ import type { QueryResult } from '../operation/query-hosts.ts';
 import { type ClusterIdentity, hostsThatAre, identifyCluster } from '../planner/cluster-identity.ts';
 import type { ServerTokens } from '../planner/outdated-token.ts';
 import type { GoneMachine } from '../rules/recovery-decision.ts';
+import { lostCluster } from '../snapshots/lost-cluster.ts';
 
 /** The state from which `fleet recover` and `fleet status` find the cure of a cluster. */
 
@@ -42,6 +44,8 @@ export interface ObservedNodes {
   readonly agents: readonly ObservedNode[];
   /** The hosts that are unreachable, or were not queried. */
   readonly silent: readonly (GoneMachine & { readonly isServer: boolean })[];
+  /** Set if every server is an empty machine, and agents have joined a cluster. */
+  readonly lost?: DeclaredProblem | undefined;
   /** `undefined` if no API of the cluster works. */
   readonly nodes: readonly K3sNode[] | undefined;
 }
@@ -102,9 +106,11 @@ export function observedNodes(
   // A server whose data is unknown must not be taken for one without data.
   const answers = ({ node, service, of, ofServer }: (typeof all)[number]): boolean =>
     service !== undefined && (node.role === 'agent' || of(ofServer.identity) !== undefined);
+  const names = new Map(all.map(({ host, name }) => [host.name, name]));
   return {
     identity,
     nodes,
+    lost: lostCluster(loaded, identity, (host) => names.get(host)),
     servers: servers.filter(answers).map((server): ObservedServer => {
       const { of, ofServer } = server;
       const data = identity.servers.find(({ host }) => host === server.host.name);

@@ -12,7 +12,7 @@ import {
   runtimeCheck,
 } from '../node/external-runtime.ts';
 import { askConfigFiles } from '../node/host-settings.ts';
-import { placesOf, uninstallExclusionsOf } from '../node/k3s-places.ts';
+import { uninstallExclusionsOf, uninstalledPlacesOf } from '../node/k3s-places.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askInstallation } from '../node/queries.ts';
 import {
@@ -34,14 +34,14 @@ export const k3sAbsentStep = nodeStep({
   summary:
     'k3s, its data, its configuration and its pod network are removed from the host. Unmanaged files, links and mount points stay.',
   does: 'uninstall k3s',
-  look: (node) => ({
-    traces: ask(k3sTraces(placesOf(node))),
+  look: (node, host) => ({
+    traces: ask(k3sTraces(uninstalledPlacesOf(node, host))),
     there: askStable(askInstallation(node).fact),
     ...askConfigFiles(askStable),
   }),
-  plan({ traces, there, ...files }, node) {
+  plan({ traces, there, ...files }, node, host) {
     const runtime = traces.hasOtherKubelet ? undefined : externalRuntimeOf(node, there, files);
-    const places = placesOf(node);
+    const places = uninstalledPlacesOf(node, host);
     const [first, ...rest] = absentActions(traces, places, uninstallExclusionsOf(node), runtime);
     if (first === undefined) return unchanged('k3s is not installed here');
     return change(`k3s has files in ${traces.paths.join(', ')}`, [first, ...rest], {

@@ -3,7 +3,7 @@ import { raw, sh } from '../../core/shell.ts';
 import { ask, type Fact } from '../../engine/fact.ts';
 import { unchanged, unchangedBut } from '../../engine/step.ts';
 import { k3sTraces } from '../facts/traces.ts';
-import { placesOf } from '../node/k3s-places.ts';
+import { uninstalledPlacesOf } from '../node/k3s-places.ts';
 import { loginName } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { pluginDevices } from '../rules/network-plugins.ts';
@@ -86,7 +86,7 @@ export const k3sLeftoversStep = nodeStep({
   examples: ['- k3s_leftovers:\n  when: not ansible_check_mode\n'],
   look: (node, host) => ({
     left: ask(k3sLeftovers(node.settings.k3sServerLocation, loginName(host))),
-    traces: ask(k3sTraces(placesOf(node))),
+    traces: ask(k3sTraces(uninstalledPlacesOf(node, host))),
   }),
   plan({ left, traces }, _node, host) {
     const found = [

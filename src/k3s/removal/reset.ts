@@ -7,6 +7,11 @@ import type { PlaybookOptions } from '../operation/playbook-run.ts';
 import { confirmByNameAndApply, type RunOutcome } from '../operation/run.ts';
 import { k3sAbsentStep } from './absent.ts';
 
+export interface ResetOptions extends PlaybookOptions {
+  /** Leave the directories of the local volumes on the hosts. */
+  readonly keepVolumes?: boolean;
+}
+
 export interface ResetOutcome extends RunOutcome {
   /** Absent unless the run has succeeded and removed k3s. */
   readonly removed?: {
@@ -20,14 +25,20 @@ export interface ResetOutcome extends RunOutcome {
 /** Removes k3s and all data of the cluster. Requires the name of the cluster. */
 export async function resetCluster(
   loaded: LoadedCluster,
-  options: PlaybookOptions,
+  options: ResetOptions,
   context: OperationContext,
 ): Promise<ResetOutcome> {
-  const run = await prepareClusterRun(loaded, { command: 'reset', playbook: 'reset' }, options, context);
+  const inputs = { keep_volumes: options.keepVolumes };
+  const run = await prepareClusterRun(
+    loaded,
+    { command: 'reset', playbook: 'reset', inputs },
+    options,
+    context,
+  );
   const hosts = [...new Set(run.plays.flatMap((play) => play.hosts.map((host) => oneLine(host.name))))];
   const texts = {
     summary: 'fleet reset destroys a cluster',
-    question: `This removes k3s and everything in the cluster from ${count(hosts.length, 'host')}: ${nameList(hosts, 12)}.`,
+    question: `This removes k3s and everything in the cluster${options.keepVolumes ? ', except the data of local volumes,' : ''} from ${count(hosts.length, 'host')}: ${nameList(hosts, 12)}.`,
   };
   const finished = new Set<string>();
   const emit: OperationContext['emit'] = (event) => {

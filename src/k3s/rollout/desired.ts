@@ -1,6 +1,7 @@
 import type { Fleet, Host } from '../../engine/fleet.ts';
 import { viewOf } from '../../engine/step.ts';
 import type { Cluster } from '../inventory/cluster.ts';
+import { storageDirectoryOf } from '../node/k3s-places.ts';
 import { type K3sNodeView, k3sNode, nodeNameOf } from '../node/node.ts';
 import { holdsEtcd } from '../node/readiness.ts';
 import { k3sSetting } from '../node/written-settings.ts';
@@ -35,6 +36,7 @@ export function desiredCluster(cluster: Cluster, fleet: Fleet, resolved: Resolve
       cluster.servers.map((host) => k3sNode(viewOf(host, fleet))),
       resolved,
     ),
+    storageDirectory: cluster.servers[0] && storageDirectoryOf(k3sNode(viewOf(cluster.servers[0], fleet))),
     ...(servers.length === 0 ? { hasOutsideServers: true } : {}),
   };
 }

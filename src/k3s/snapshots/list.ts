@@ -1,10 +1,11 @@
-import type { FleetError } from '../../core/errors.ts';
+import { FleetError } from '../../core/errors.ts';
 import { admit } from '../operation/admit.ts';
 import type { OperationContext } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import { queryHosts } from '../operation/query-hosts.ts';
 import { type ReadSnapshot, snapshotContents } from './facts/snapshot-content.ts';
 import type { StoredSnapshot } from './facts/snapshots.ts';
+import { queryLostCluster } from './lost-cluster.ts';
 import { queryServers, refuseWithoutSnapshots, type ServerState } from './server-states.ts';
 
 export interface ListedSnapshot extends StoredSnapshot {
@@ -25,6 +26,9 @@ export async function listSnapshots(
   const { servers } = states;
   refuseWithoutSnapshots(states);
   admit('read', states.identity, context);
+  const lost =
+    snapshotsOn(servers).length === 0 ? await queryLostCluster(loaded, states.identity, context) : undefined;
+  if (lost !== undefined) throw new FleetError(lost);
   const byServer = await readSnapshots(loaded, servers, context);
   const contents = byName(byServer);
   return {

@@ -33,7 +33,7 @@ export function dataAdvice(observed: ObservedNodes, isLimited: boolean): DataAdv
   );
   const full = members.find(({ fault }) => fault === 'full');
   const nearlyFull = members.find(isNearlyFull);
-  const hasCluster = observed.servers.some(({ isInstalled }) => isInstalled);
+  const hasCluster = observed.lost !== undefined || observed.servers.some(({ isInstalled }) => isInstalled);
   const hasOwnAdvice = conditions.some(({ name }) => !waitForRecovery.includes(name));
   const cure = isLimited || !hasCluster || hasOwnAdvice ? undefined : adviceOf(findCure(observed), observed);
   const isWarning = cure?.code === 'RECOVERY_NOT_NEEDED' || cure?.code === 'API_SILENT';
