@@ -176,8 +176,12 @@ function restore(invocation: Invocation): Promise<ExitCode> {
     onSuccess: ({ restored }) => {
       if (restored === undefined) return;
       showRestored(invocation, restored);
-      if (settings.output === 'text' && restored.undoSnapshot !== undefined)
+      if (settings.output !== 'text') return;
+      if (restored.undoSnapshot !== undefined)
         console.note(`To undo this: fleet snapshot restore ${restored.undoSnapshot}`);
+      console.note(
+        'Next, apply the inventory and wait for the applications: fleet up && fleet status --wait',
+      );
     },
   });
 }

@@ -494,7 +494,7 @@ describe('the beginning', () => {
       await planned(
         k3sRestoreEndStep,
         { gone },
-        { identities: at('started'), nodes: { nodes: [serverNode('s3')] } },
+        { identities: at('started'), nodes: { nodes: [serverNode('s3')] }, names: new Map() },
       ),
     ];
     const [first, last] = plans.map((plan) => (plan.verdict === 'change' ? dangersOf(plan) : []));
