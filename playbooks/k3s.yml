@@ -53,6 +53,8 @@
       k3s_service:
     - name: Node is ready
       k3s_ready:
+    - name: Pin the node name
+      k3s_node_name:
     - name: Labels and taints from before a change of role
       k3s_former_labels:
     - name: Clean up after the earlier flannel backend

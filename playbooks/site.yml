@@ -65,6 +65,8 @@
       leftovers:
     - name: Record an old data directory
       k3s_old_data:
+    - name: Return to the first Node of a renamed host
+      k3s_first_node:
     - import: prereq.yml
 
 # Long transfers are finished on all nodes before the first restart, so that no node waits for them with k3s stopped.

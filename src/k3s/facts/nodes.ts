@@ -54,6 +54,8 @@ export interface K3sNode {
   readonly drainedFor: string | undefined;
   readonly controlPlane: boolean;
   readonly addresses: readonly string[];
+  /** The machine ID and the firmware's UUID, if the kubelet has reported them. */
+  readonly machine?: string;
   /** `undefined` for a node that does not exist yet in a plan. */
   readonly marks?: LabelsAndTaints;
 }
@@ -113,7 +115,7 @@ export const marksAnnotation = 'fleet.k3s/marks';
 /** k3s stores the name of the node's etcd member in this annotation. */
 const memberAnnotation = 'etcd.k3s.cattle.io/node-name';
 
-const etcdLabel = 'node-role.kubernetes.io/etcd';
+export const etcdLabel = 'node-role.kubernetes.io/etcd';
 
 /** The fields of a Node that fleet reads. */
 export type NodeObject = ApiObject<
@@ -122,7 +124,12 @@ export type NodeObject = ApiObject<
     readonly conditions?: readonly Condition[];
     readonly addresses?: readonly { readonly type?: string; readonly address?: string }[];
     readonly allocatable?: StringMap;
-    readonly nodeInfo?: { readonly kubeletVersion?: string; readonly bootID?: string };
+    readonly nodeInfo?: {
+      readonly kubeletVersion?: string;
+      readonly bootID?: string;
+      readonly machineID?: string;
+      readonly systemUUID?: string;
+    };
   }
 >;
 
@@ -208,6 +215,9 @@ function nodeOf({ metadata, spec = {}, status = {} }: NodeObject): K3sNode {
     drainedFor: annotations[drainAnnotation] || undefined,
     controlPlane,
     addresses: (status.addresses ?? []).flatMap(({ address }) => address ?? []),
+    ...(status.nodeInfo?.machineID
+      ? { machine: `${status.nodeInfo.machineID} ${status.nodeInfo.systemUUID}` }
+      : {}),
     ...(voter?.status === 'False' && voter.reason === 'Unhealthy' ? { memberSilent: true } : {}),
     ...(isUnreported ? { memberUnreported: true } : {}),
     marks: {

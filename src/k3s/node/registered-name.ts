@@ -36,10 +36,7 @@ export function nameToPin(
   const { name, there } = observed;
   const { registered } = name;
   if (registered === undefined) return undefined;
-  const facts = {
-    ...observed,
-    parts: observed.parts.filter((part) => `${configPartsFolder}/${part.name}` !== nodeNamePath),
-  };
+  const facts = withoutPin(observed);
   const installed = installedSettings(there, facts);
   const next = start === 'up' ? desiredSettings(node, facts, there) : installed;
   // A comment is no host name.
@@ -63,6 +60,19 @@ export function nameToPin(
     // A change of role may take away the file that has the name.
     (there.otherRole && otherName({ args: [], configs: [], env: new Map() }) !== undefined);
   return canPin && isAtRisk && name.pinned !== registered ? registered : undefined;
+}
+
+/** Whether only the host name decides the node name after `up`, and a pin would take its place. */
+export function followsHostName(node: K3sNodeView, observed: Omit<NameFacts, 'name'>): boolean {
+  const next = desiredSettings(node, withoutPin(observed), observed.there);
+  return effectiveSetting('node-name', next) === undefined && !hasNodeId(next) && !readsOtherConfig(next);
+}
+
+function withoutPin<Facts extends ConfigFiles>(facts: Facts): Facts {
+  return {
+    ...facts,
+    parts: facts.parts.filter((part) => `${configPartsFolder}/${part.name}` !== nodeNamePath),
+  };
 }
 
 export function newNodeAdvice(node: K3sNodeView, name: NodeIdentity): string {
@@ -98,7 +108,7 @@ function placeOfName(
 
 /** A running k3s has this name already, so the file and its directory get no timestamp that would cause a restart. */
 export function pinNodeName(name: string): Run {
-  const text = `# Written by fleet: the name of this host's Node, which differs from the host name.\nnode-name: "${name}"`;
+  const text = `# Written by fleet: the name of this host's Node, whatever the host name is.\nnode-name: "${name}"`;
   return {
     kind: 'run',
     what: `write node-name: ${name} to ${nodeNamePath}`,

@@ -145,7 +145,11 @@ export const k3sServiceStep = nodeStep<Observed>({
     const admitted = admission(node, host, observed);
     // A run that only waits would not update the start guard.
     const needsRestart =
-      isOutdated || observed.data.state === 'removed' || observed.needsGuard || admitted.isRefused;
+      isOutdated ||
+      observed.data.state === 'removed' ||
+      observed.needsGuard ||
+      admitted.isRefused ||
+      mayUseHostName(node, observed);
     const restarts = runs || (isActivating(service) && needsRestart);
     const continues = isActivating(service) && !needsRestart;
     const hasMoved = inputOf(host, 'has_new_addresses');
@@ -189,6 +193,11 @@ export const k3sServiceStep = nodeStep<Observed>({
     });
   },
 });
+
+/** An agent that has started under another host name before its name was pinned is refused for ever. */
+function mayUseHostName({ role }: K3sNodeView, { hostName: { pinned, inUse } }: Observed): boolean {
+  return role === 'agent' && pinned !== undefined && pinned !== inUse.toLowerCase();
+}
 
 /** A renewal that can still wait gives way if the restart would be refused or could not finish, so that it never stops a repair. */
 function earlyRenewal(node: K3sNodeView, host: HostView, observed: Observed): string | undefined {

@@ -6,9 +6,8 @@ import { dangerSubject } from '../../engine/danger.ts';
 import { ask, askEach, type Fact } from '../../engine/fact.ts';
 import { type ImpactCheck, impactCheck } from '../../engine/impact.ts';
 import type { K3sNode } from '../facts/nodes.ts';
-import { type PinnedVolume, pinnedVolumes } from '../facts/pinned-volumes.ts';
+import { nodesOfVolume, type PinnedVolume, pinnedVolumes } from '../facts/pinned-volumes.ts';
 import type { K3sNodeView } from '../node/node.ts';
-import { selectsNode } from '../rules/selectors.ts';
 
 /** The volumes that the local-path provisioner has made on a host. It names each directory `VOLUME_NAMESPACE_CLAIM`. */
 
@@ -39,14 +38,9 @@ export function volumesIn(
   node: string,
   { volumes = [], nodes }: { volumes: readonly PinnedVolume[] | undefined; nodes: readonly K3sNode[] },
 ): readonly string[] {
-  const labelsOf = (name: string): Readonly<Record<string, string>> =>
-    nodes.find((one) => one.name === name)?.marks?.labels ?? { 'kubernetes.io/hostname': name };
-  const names = new Set([node, ...nodes.map(({ name }) => name)]);
   return volumes
     .filter(({ name }) => directories.some((directory) => volumeNameOf(directory) === name))
-    .filter(({ terms }) =>
-      [...names].every((name) => selectsNode(terms, { name, labels: labelsOf(name) }) === (name === node)),
-    )
+    .filter((volume) => nodesOfVolume(volume, nodes, [node]).join() === node)
     .map(({ name }) => name);
 }
 

@@ -7,7 +7,7 @@ export const configFolder = '/etc/rancher/k3s';
 export const configPath = `${configFolder}/config.yaml`;
 /** k3s reads config.yaml.d after config.yaml, in alphabetical order. A `+` after a key adds to a list instead of replacing it. */
 export const fleetConfigPath = `${configFolder}/config.yaml.d/90-fleet.yaml`;
-/** Keeps the Node name of a renamed host. Separate from `fleetConfigPath`, because a rollback must not remove it. */
+/** Keeps the Node name if the host is renamed. Separate from `fleetConfigPath`, because a rollback must not remove it. */
 export const nodeNamePath = `${configFolder}/config.yaml.d/91-fleet-node-name.yaml`;
 /** Not in the data directory, whose disk may be missing. k3s' uninstall script deletes it. */
 export const clusterRecordPath = `${configFolder}/fleet-cluster.json`;

@@ -25,7 +25,7 @@ const backendOfType: Readonly<Record<string, string>> = {
   wireguard: 'wireguard-native',
 };
 
-const subnetFile = '/run/flannel/subnet.env';
+export const subnetFile = '/run/flannel/subnet.env';
 
 /**
  * Calls the functions `stale_interface NAME`, `stale_route DESTINATION` and `stale_mtu INTERFACE MTU`, and sets `$type` to the
