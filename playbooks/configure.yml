@@ -15,6 +15,10 @@
     - name: Removed agents stay revoked
       k3s_removed_agents:
       run_once: true
+    # Before the waits for charts and manifests, which a pod without its volume can fail.
+    - name: Check the local volumes
+      k3s_volumes:
+      run_once: true
     # Unmanaged nodes are reported, or removed with `fleet up --prune`.
     - name: Nodes that are missing from the inventory
       k3s_strangers:

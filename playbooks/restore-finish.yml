@@ -28,6 +28,21 @@
       k3s_restore_end:
         gone: "{{ lookup('input', 'restore_plan').gone }}"
         departed: "{{ lookup('input', 'restore_plan').departed }}"
+    - name: Pin the node name
+      when: lookup('input', 'restore_plan').isOnEmpty
+      k3s_node_name:
+
+# A restored claim may be of a volume that was deleted since, or that was lost with its machine.
+- name: Volumes
+  hosts: "{{ lookup('input', 'restore_plan').finishing }}"
+  gather_facts: false
+  become: true
+  strategy: linear
+  steps:
+    - name: Check the local volumes
+      when: not lookup('input', 'restore_plan').awaitsWorkloads
+      k3s_volumes:
+      run_once: true
 
 - name: Pods run again
   import_playbook: "{{ 'restore-workloads.yml' if lookup('input', 'restore_plan').awaitsWorkloads else omit }}"

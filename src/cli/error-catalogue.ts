@@ -26,6 +26,7 @@ import * as k3sApiVip from '../k3s/api-vip/error-codes.ts';
 import * as k3sCharts from '../k3s/charts/error-codes.ts';
 import * as k3sCheckout from '../k3s/checkout/error-codes.ts';
 import * as k3sFacts from '../k3s/facts/error-codes.ts';
+import * as k3sHealth from '../k3s/health/error-codes.ts';
 import * as k3sHistory from '../k3s/history/error-codes.ts';
 import * as k3sHost from '../k3s/host/error-codes.ts';
 import * as k3sInventoryCharts from '../k3s/inventory/charts/error-codes.ts';
@@ -91,6 +92,7 @@ const features = [
   k3sCheckout,
   k3sFacts,
   k3sHistory,
+  k3sHealth,
   k3sHost,
   k3sInventoryCharts,
   k3sInventory,

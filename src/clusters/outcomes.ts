@@ -32,10 +32,10 @@ export function statusOutcome({ isHealthy, report }: ClusterStatus): MemberOutco
     nodes: { ready: nodes.filter(({ ready }) => ready === true).length, all: nodes.length },
     ...(drifts.length === 0 ? {} : { drift: drifts.reduce((sum, steps) => sum + steps, 0) }),
     fault:
-      nodeProblem(nodes, apiAnswers) ??
+      (error?.code === 'CLUSTER_DATA_LOST' ? error : nodeProblem(nodes, apiAnswers)) ??
       error ??
-      // With --wait only: without it, a cluster with ready nodes has not failed.
-      (problem === undefined ? undefined : workloadsUnhealthy({ condition: problem })),
+      // A wait has ended before all has started.
+      (isHealthy || problem === undefined ? undefined : workloadsUnhealthy({ condition: problem })),
   };
   return { status: isHealthy ? 'unchanged' : 'failed', report, summary };
 }

@@ -1,12 +1,15 @@
 import { quote } from '../core/shell.ts';
-import { count, oneLine } from '../core/wording.ts';
+import { count, nameList, oneLine } from '../core/wording.ts';
 import { kubeconfigFiles } from '../k3s/kubeconfig/facts/local-kubeconfig.ts';
 import type { KubeconfigResult } from '../k3s/kubeconfig/kubeconfig.ts';
 import type { ClusterSummary } from '../k3s/up/usable-cluster.ts';
 import type { Palette } from './color.ts';
 
+/** Further workloads are only counted. */
+const maxNames = 8;
+
 /**
- * The last lines of `up`: the cluster's name and version, the add-ons that are still starting, and the command to type.
+ * The last lines of `up`: the cluster's name and version, the workloads that do not run, and the command to type.
  * @param readByKubectl the kubeconfig files that kubectl reads without a flag
  */
 export function clusterSummaryView(
@@ -14,11 +17,13 @@ export function clusterSummaryView(
   palette: Palette,
   readByKubectl: readonly string[] = kubeconfigFiles(undefined),
 ): string {
-  const { starting = [] } = cluster;
-  const addons = `${palette.yellow('Still starting')}: ${starting.join(', ')}. To wait: fleet status --wait`;
+  const { starting = [], notRunning = [] } = cluster;
+  const line = (title: string, names: readonly string[], advice: string): readonly string[] =>
+    names.length === 0 ? [] : [`${palette.yellow(title)}: ${oneLine(nameList(names, maxNames))}. ${advice}`];
   return [
     stateLine(cluster, palette),
-    ...(starting.length === 0 ? [] : [addons]),
+    ...line('Not running', notRunning, 'For the causes: fleet status'),
+    ...line('Still starting', starting, 'To wait: fleet status --wait'),
     commandLine(cluster, readByKubectl),
   ].join('\n');
 }
@@ -42,7 +47,8 @@ function fileFlag(path: string, readByKubectl: readonly string[]): string {
   return readByKubectl.includes(path) ? '' : ` --kubeconfig ${quote(path)}`;
 }
 
-function stateLine({ name, versions, nodes, ready, dns, because }: ClusterSummary, palette: Palette): string {
+function stateLine(summary: ClusterSummary, palette: Palette): string {
+  const { name, versions, nodes, ready, dns, because, stuck = [], lostClaims = [] } = summary;
   const cluster = `Cluster ${palette.bold(oneLine(name))}`;
   const k3s = oneLine(`k3s ${versions.join(' and ')}`);
   if (dns === 'unknown') return `${cluster} runs ${k3s}; cluster DNS was not checked.`;
@@ -50,6 +56,9 @@ function stateLine({ name, versions, nodes, ready, dns, because }: ClusterSummar
     return `${cluster} runs ${k3s} ${palette.yellow('without cluster DNS')}: ${oneLine(because ?? '')}.`;
   if (ready < nodes)
     return `${cluster} runs ${k3s}; ${palette.yellow(`${ready} of ${nodes} nodes are Ready`)}.`;
+  if (stuck.length > 0) return `${cluster} runs ${k3s} ${palette.yellow(`without ${stuck.join(', ')}`)}.`;
+  if (lostClaims.length > 0)
+    return `${cluster} runs ${k3s}; ${palette.yellow(`the data of ${oneLine(nameList(lostClaims))} is missing`)}.`;
   return `${cluster} is ${palette.green('ready')}: ${k3s}, ${count(nodes, 'node')}.`;
 }
 

@@ -1,11 +1,13 @@
 import { groupBy } from '../core/grouping.ts';
 import { shortReason } from '../core/shortened.ts';
 import { count, nameList, oneLine } from '../core/wording.ts';
+import { isListed } from '../k3s/health/not-running.ts';
 import type { ManifestState } from '../k3s/manifests/facts/manifest-states.ts';
 import type { ApiAddress } from '../k3s/status/api-address.ts';
-import type { ServedAddress } from '../k3s/status/facts/cluster-services-addresses.ts';
-import type { ObservedChart, ObservedCluster } from '../k3s/status/observe-cluster.ts';
-import { atMost, podLines, shownPods } from '../k3s/status/problems.ts';
+import type { ServedAddress } from '../k3s/status/facts/served-addresses.ts';
+import type { ObservedCluster } from '../k3s/status/observe-cluster.ts';
+import type { ObservedChart } from '../k3s/status/observe-services.ts';
+import { atMost, podLines } from '../k3s/status/problems.ts';
 import type { Palette } from './color.ts';
 
 /** The lines of `fleet status` below the nodes: API, pod network, charts, manifests, pods and addresses. */
@@ -17,7 +19,15 @@ export function servicesText(observed: ObservedCluster, palette: Palette): strin
     ...section('Network', networkLines(observed, palette)),
     ...section('Charts', chartLines(charts, palette)),
     ...section('Manifests', manifestLines(manifests, palette)),
-    ...section('Pods', atMost(podLines(shownPods(pods), palette.red), 'workload')),
+    ...section(
+      'Pods',
+      atMost(
+        podLines(pods.filter(isListed), (reason, { isStarting }) =>
+          (isStarting ? palette.yellow : palette.red)(reason),
+        ),
+        'workload',
+      ),
+    ),
     ...section(
       'Addresses',
       atMost(

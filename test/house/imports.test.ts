@@ -33,6 +33,7 @@ const folders = [
   'k3s/airgap',
   'k3s/manifests',
   'k3s/addons',
+  'k3s/health',
   'k3s/charts',
   'k3s/host',
   'k3s/operation',

@@ -20,6 +20,13 @@ it.each<[Partial<ClusterSummary>, string, string]>([
     'is ready: k3s v1.36.4+k3s1, 3 nodes.',
     `Still starting: traefik, servicelb. To wait: fleet status --wait\n${command}`,
   ],
+  [{ stuck: ['traefik'] }, 'runs k3s v1.36.4+k3s1 without traefik.', command],
+  [{ lostClaims: ['shop/data'] }, 'runs k3s v1.36.4+k3s1; the data of shop/data is missing.', command],
+  [
+    { notRunning: ['shop/db', 'shop/web'] },
+    'is ready: k3s v1.36.4+k3s1, 3 nodes.',
+    `Not running: shop/db, shop/web. For the causes: fleet status\n${command}`,
+  ],
   [{ ready: 2 }, 'runs k3s v1.36.4+k3s1; 2 of 3 nodes are Ready.', command],
   [
     { dns: 'off', because: 'CoreDNS is disabled' },

@@ -232,10 +232,10 @@ export const clusterCommands = [
     name: 'status',
     summary: 'Show the health of the running cluster',
     details:
-      'Lists nodes, drift, the pod network, charts, unhealthy pods and service addresses. Drift is the number of steps that `fleet up` would change. Exit code 0: the API server responds, every node is ready, and no path of the pod network, manifest, chart or scheduled snapshot has failed. 1: there is a problem. ' +
-      'With --wait: 0 once everything is healthy. ' +
+      'Lists nodes, drift, the pod network, charts, unhealthy pods and service addresses. Drift is the number of steps that `fleet up` would change. Exit code 0: the nodes, the API, cluster DNS, the pod network, volumes, certificates, charts and workloads work, or are only starting. 1: one of them has failed. ' +
+      'With --wait: 0 once nothing has failed and nothing is starting. ' +
       'JSON fields: `nodes`, `strangers` (cluster nodes that are not in the inventory), `api`, `charts`, `manifests`, `pods`, ' +
-      '`addresses`, `errors`, `lastChange` (the last entry of `fleet history`), and `missing` (the conditions that --wait would wait for).',
+      '`addresses`, `errors`, `lastChange` (the last entry of `fleet history`), `missing` (the conditions that --wait would wait for), and `starting` (those that are no failure yet).',
     groups: [...readOnlyClusterGroups, 'queue'],
     flags: [
       {

@@ -65,7 +65,7 @@ export const status: RunCommand = (invocation) => {
 };
 
 function printStatus(console: Console, { report, observed, isDriftKnown }: ClusterStatus): void {
-  const { services, servicesError, failures } = observed;
+  const { failures } = observed;
   const remark = (text: string): void => console.note(console.errPalette.yellow(text));
   const hasNoCluster = isNotInstalled(observed);
   const withoutK3s = report.nodes.filter(lacksK3s).map(({ host }) => host);
@@ -73,15 +73,16 @@ function printStatus(console: Console, { report, observed, isDriftKnown }: Clust
   const below = hasNoCluster ? '' : servicesText(observed, console.outPalette);
   if (below !== '') console.result(`\n${below}`);
   if (report.lastChange !== undefined) console.result(`\n${lastChangeLine(report.lastChange)}`);
-  if (withoutK3s.length > 0) remark(`k3s is not installed on ${nameList(withoutK3s)}: run fleet up.`);
+  // The advice of an error about the data comes first.
+  const advice = observed.dataErrors?.length ? '' : ': run fleet up';
+  if (withoutK3s.length > 0) remark(`k3s is not installed on ${nameList(withoutK3s)}${advice}.`);
   if (!report.apiAnswers && !hasNoCluster) remark('No API server answers.');
-  if (servicesError !== undefined) remark(`Cannot list the workloads of the cluster: ${servicesError}.`);
   for (const node of report.nodes)
     if (node.reason !== undefined && !lacksK3s(node)) remark(`${node.host} is not ready: ${node.reason}.`);
+  if (report.starting.length > 0)
+    remark('The cluster is still starting or rolling out. To wait: fleet status --wait');
   if (!isDriftKnown) remark('The drift is unknown; `fleet plan` shows why.');
-  // The list of pods shows add-ons that are not running, with the reason.
-  for (const warning of report.warnings)
-    if (services === undefined || warning.code !== 'ADDON_NOT_RUNNING') console.warn(warning);
+  for (const warning of report.warnings) console.warn(warning);
   for (const name of report.strangers) remark(`${name} is in the cluster and not in the inventory.`);
   console.errors([...failures, ...report.errors.map((problem) => new FleetError(problem))]);
 }

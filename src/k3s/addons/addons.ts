@@ -1,21 +1,20 @@
 import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
-import { run } from '../../ansible/steps/run-action.ts';
 import { scaled } from '../../core/timeout-factor.ts';
-import { commaParts } from '../../core/words.ts';
 import { type Wait, waitUntil } from '../../engine/action.ts';
-import { type ApiFact, ask, askEach, type Fact, type Queries } from '../../engine/fact.ts';
+import { askEach, askStable, type Fact, type Queries } from '../../engine/fact.ts';
 import { hostless } from '../../engine/phrase.ts';
 import { change, type HostView, type Plan, unchanged, unchangedBut } from '../../engine/step.ts';
 import { delaysPods, type ImageImport } from '../facts/image-import.ts';
+import { type K3sNodes, k3sNodes } from '../facts/nodes.ts';
+import { addonNamespace, packagedAddons } from '../health/facts/absent-addons.ts';
+import { clusterWorkloads, type WorkloadsReading } from '../health/facts/cluster-workloads.ts';
+import { isListed, type NotRunning, notRunningIn } from '../health/not-running.ts';
 import { companions } from '../host/companions.ts';
+import { inputOf } from '../inventory/operation-inputs.ts';
 import { importFacts, importsInCluster } from '../node/import-watch.ts';
 import { k3sStep } from '../node/k3s-step.ts';
-import { manifestsFolder } from '../node/manifests-folder.ts';
 import { k3sNode } from '../node/node.ts';
-import { usesCustomCni } from '../node/readiness.ts';
-import { k3sSetting } from '../node/written-settings.ts';
-import { type AddonProblem, addonProblems, mayRecover, problemsText } from './addon-health.ts';
-import { type AddonPods, addonPods, recordAddonsRan, withoutDisabled } from './addon-pods.ts';
+import { servesApi, usesCustomCni } from '../node/readiness.ts';
 import { addonsNotRunning } from './error-codes.ts';
 
 const args = argumentsOf([], {
@@ -25,15 +24,20 @@ const args = argumentsOf([], {
 });
 
 interface Observed {
-  readonly addons: AddonPods;
+  readonly workloads?: WorkloadsReading;
+  readonly nodes?: K3sNodes;
   /** By host. Absent without `airgap_dir`. */
   readonly imports?: ReadonlyMap<string, ImageImport | undefined>;
 }
 
-/** The result of `k3s_addons`. */
+/** The result of `k3s_addons`. Add-ons have their own names, and other workloads `namespace/name`. */
 export type AddonsState = {
-  /** The add-ons that are not running yet, and probably will. */
+  /** What is not running yet, and probably will. */
   readonly starting?: readonly string[];
+  /** The add-ons that have failed. */
+  readonly stuck?: readonly string[];
+  /** The other workloads that have failed. */
+  readonly notRunning?: readonly string[];
 };
 
 /**
@@ -44,61 +48,60 @@ export const k3sAddonsStep = k3sStep<typeof args, Observed>({
   name: 'k3s_addons',
   k3s: { isDocumented: true },
   summary:
-    'Checks that the enabled k3s add-ons are running: CoreDNS, local storage, metrics-server, Traefik and its ServiceLB pods. Names those that are still starting. A warning names the pods that cannot start, and the reason. Skipped once they have run with the installed version, the same hosts and the same list in disable.',
+    'Checks that the enabled k3s add-ons are running: CoreDNS, local storage, metrics-server, Traefik and its ServiceLB pods. A warning names those that cannot start, and the reason. The result names all workloads that are starting or have failed.',
   does: ({ wait }) => hostless(wait === true ? 'wait for the add-ons' : 'check the add-ons'),
   readsOnly: true,
   args,
   examples: ['- k3s_addons: {wait: true}\n  run_once: true\n', '- k3s_addons:\n  run_once: true\n'],
-  look: (_args, host) => ({ addons: ask(addonPodsOn(host)), ...askImports(host) }),
-  plan(observed, args, host): Plan<Observed> {
+  look(_args, host) {
     const node = k3sNode(host);
-    const disabled = disabledOn(host);
-    const addons = withoutDisabled(observed.addons, disabled);
-    if (addons.kind === 'ran') return unchanged('the add-ons have already run with this k3s version');
-    if (addons.kind === 'unavailable') return unchanged(`the API does not answer: ${addons.because}`);
-    if (addons.enabled.length === 0) return unchanged('this server has no k3s add-ons');
-    const withoutCharts = k3sSetting(node, 'disable-helm-controller') === 'true';
-    const problemsIn = (now: AddonPods): readonly AddonProblem[] =>
-      addonProblems(withoutDisabled(now, disabled), withoutCharts);
-    const problems = problemsIn(addons);
-    if (problems.length === 0) {
-      return change(
-        `${addons.enabled.join(', ')} run`,
-        [run('record that they run', recordAddonsRan(setupOf(host)))],
-        { does: ['record that the add-ons run'], changesNothing: true, after: { addons: { kind: 'ran' } } },
-      );
-    }
-    const waitsForNetwork = usesCustomCni(node);
-    const isImporting = [...(observed.imports?.values() ?? [])].some(delaysPods);
-    const mayStart = (problem: AddonProblem): boolean => isImporting || mayRecover(problem);
-    if (args.wait === true) {
-      if (waitsForNetwork || !problems.some(mayStart)) return unchanged('waiting would not help');
-      return change(problemsText(problems), [addonsWait(host, node.settings.nodeReadyTimeoutS, problemsIn)], {
+    if (!servesApi(node) || inputOf(host, 'reports_drift')) return {};
+    return { workloads: askStable(clusterWorkloads(node)), nodes: askStable(k3sNodes), ...askImports(host) };
+  },
+  plan({ workloads, nodes, imports }, args, host): Plan<Observed> {
+    if (workloads === undefined) return unchanged('the workloads are not checked here');
+    if ('unavailable' in workloads) return unchanged(`the API does not answer: ${workloads.unavailable}`);
+    const listed = nodes !== undefined && 'nodes' in nodes ? nodes.nodes : [];
+    const unready = new Set(listed.flatMap(({ name, ready }) => (ready ? [] : name)));
+    const isImporting = [...(imports?.values() ?? [])].some(delaysPods);
+    const all = notRunningIn(workloads, unready).filter(isListed);
+    const failed = all.filter((one) => !one.isStarting && !(isImporting && addonOf(one) !== undefined));
+    const starting = all.filter((one) => !failed.includes(one));
+    const waitsForNetwork = usesCustomCni(k3sNode(host));
+    if (args.wait === true && !waitsForNetwork && addonsAmong(starting).length > 0)
+      return change(addonsText(addonsAmong(starting)), [addonsWait(host, unready)], {
         changesNothing: true,
         imperative: true,
       });
-    }
-    const stuck = problems.filter((problem) => !mayStart(problem));
-    const starting = problems.filter(mayStart).map(({ addon }) => addon);
-    const result: AddonsState = { starting };
-    if (stuck.length === 0) return unchanged(`still starting: ${starting.join(', ')}`, result);
-    const pods = stuck.flatMap(({ pod }) => pod?.name ?? []);
-    const warning = addonsNotRunning({ addons: stuck, pods, waitsForNetwork });
+    const stuck = addonsAmong(failed);
+    const result: AddonsState = {
+      starting: namesOf(starting),
+      stuck: namesOf(stuck),
+      notRunning: namesOf(failed.filter((one) => addonOf(one) === undefined)),
+    };
+    if (stuck.length === 0) return unchanged('no k3s add-on has failed', result);
+    const warning = addonsNotRunning({ addons: addonsText(stuck), waitsForNetwork });
     return { ...unchangedBut('some k3s add-ons are not running', warning), result };
   },
 });
 
-function disabledOn(host: HostView): readonly string[] {
-  return commaParts(k3sSetting(k3sNode(host), 'disable') ?? '');
+/** The name of the add-on that a workload belongs to. */
+function addonOf({ namespace, name }: NotRunning): string | undefined {
+  if (namespace !== addonNamespace) return undefined;
+  if (name.startsWith('svclb-traefik-')) return 'servicelb';
+  return Object.hasOwn(packagedAddons, name) ? name : undefined;
 }
 
-/** A new node gets a ServiceLB pod. */
-function setupOf(host: HostView): string {
-  return `hosts=${host.fleet.hosts.size},disable=${disabledOn(host).join()}`;
+function addonsAmong(workloads: readonly NotRunning[]): readonly NotRunning[] {
+  return workloads.filter((one) => addonOf(one) !== undefined);
 }
 
-function addonPodsOn(host: HostView): ApiFact<AddonPods> {
-  return addonPods(manifestsFolder(host), setupOf(host));
+function addonsText(addons: readonly NotRunning[]): string {
+  return addons.map((one) => `${addonOf(one)}: ${one.reason}`).join('; ');
+}
+
+function namesOf(workloads: readonly NotRunning[]): readonly string[] {
+  return [...new Set(workloads.map((one) => addonOf(one) ?? `${one.namespace}/${one.name}`))];
 }
 
 function askImports(host: HostView): Queries<Pick<Observed, 'imports'>> {
@@ -112,25 +115,21 @@ function askImports(host: HostView): Queries<Pick<Observed, 'imports'>> {
 }
 
 /** Never fails: a later step reports the add-ons that are not running. */
-function addonsWait(
-  host: HostView,
-  seconds: number,
-  problemsIn: (observed: AddonPods) => readonly AddonProblem[],
-): Wait {
-  const delay = importsInCluster(k3sNode(host));
+function addonsWait(host: HostView, unreadyNodes: ReadonlySet<string>): Wait {
+  const node = k3sNode(host);
+  const seconds = node.settings.nodeReadyTimeoutS;
+  const delay = importsInCluster(node);
   let end: number | undefined;
   return waitUntil({
     what: 'the add-ons of k3s to run',
-    fact: addonPodsOn(host),
+    fact: clusterWorkloads(node),
     holds: (now) => {
       const isImporting = delay.current?.isStalled === false;
       if (isImporting) end = undefined;
       end ??= Date.now() + scaled(seconds * 1000);
-      const problems = problemsIn(now);
-      if (now.kind === 'unavailable') return Date.now() > end || now.because;
-      return (
-        Date.now() > end || !problems.some((one) => isImporting || mayRecover(one)) || problemsText(problems)
-      );
+      if ('unavailable' in now) return Date.now() > end || now.unavailable;
+      const addons = addonsAmong(notRunningIn(now, unreadyNodes));
+      return Date.now() > end || !addons.some((one) => isImporting || one.isStarting) || addonsText(addons);
     },
     // A backstop for the deadline in `holds`.
     deadlineMs: (seconds + 60) * 1000,

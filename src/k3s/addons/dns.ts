@@ -3,6 +3,7 @@ import { type Wait, waitUntil } from '../../engine/action.ts';
 import { askEach } from '../../engine/fact.ts';
 import { change, type Plan, unchanged } from '../../engine/step.ts';
 import type { K3sNode } from '../facts/nodes.ts';
+import { addonSetupOf } from '../health/facts/cluster-workloads.ts';
 import { importsInCluster } from '../node/import-watch.ts';
 import type { K3sNodeView } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
@@ -70,13 +71,8 @@ export const k3sDnsStep = nodeStep<Observed>({
       return { ...without('no node can run CoreDNS'), warning: noNodeForCoreDns() };
     }
     // The run has left out a node that is down. Kubernetes moves its pods only after five minutes.
-    if (
-      !hasCustomCni &&
-      dns.pod?.phase === 'Running' &&
-      dns.pod.reason === '' &&
-      nodes?.some(({ ready }) => !ready)
-    )
-      return without('CoreDNS is down, and so is a node');
+    if (!hasCustomCni && nodes?.some(({ name, ready }) => !ready && dns.nodes?.includes(name)))
+      return without('the node of CoreDNS is down');
     if (host.vars.get('ansible_check_mode') === true)
       return unchanged(`CoreDNS is not running: ${dns.because}`, stateWith('pending', dns.because));
     return change(`CoreDNS is not running: ${dns.because}`, [dnsWait(node)], {
@@ -87,8 +83,8 @@ export const k3sDnsStep = nodeStep<Observed>({
   },
 });
 
-function dnsStateOn({ settings }: K3sNodeView): ReturnType<typeof dnsState> {
-  return dnsState(`${settings.k3sServerLocation}/server`);
+function dnsStateOn(node: K3sNodeView): ReturnType<typeof dnsState> {
+  return dnsState(addonSetupOf(node));
 }
 
 /** The tolerations are those of manifests/coredns.yaml in k3s. */

@@ -1,22 +1,15 @@
 import { declareError } from '../../core/declare-error.ts';
-import { type AddonProblem, problemsText } from './addon-health.ts';
-
-interface StuckAddons {
-  readonly addons: readonly Pick<AddonProblem, 'addon' | 'because'>[];
-  readonly pods: readonly string[];
-  readonly waitsForNetwork: boolean;
-}
 
 export const addonsNotRunning = declareError('ADDON_NOT_RUNNING', {
   explanation: 'The pods of k3s add-ons cannot start, or no node can run CoreDNS.',
-  message: ({ addons }: StuckAddons) => `k3s add-ons are not running: ${problemsText(addons)}`,
-  fix: ({ pods, waitsForNetwork }) =>
+  message: ({ addons }: { addons: string; waitsForNetwork: boolean }) =>
+    `k3s add-ons are not running: ${addons}`,
+  fix: ({ waitsForNetwork }) =>
     waitsForNetwork
       ? 'flannel-backend is none: install a network plugin, and they start.'
-      : `Inspect the pods on a server: sudo k3s kubectl describe pods -n kube-system ${pods.join(' ')}`.trim(),
+      : 'Inspect the pods on a server: sudo k3s kubectl describe pods -n kube-system',
   example: {
-    addons: [{ addon: 'coredns', because: 'pod coredns-ccb96694c-x7k2p is ImagePullBackOff' }],
-    pods: ['coredns-ccb96694c-x7k2p'],
+    addons: 'coredns: it exits with code 1 (3 restarts)',
     waitsForNetwork: false,
   },
 });
@@ -31,7 +24,7 @@ export const dnsNotReady = declareError('DNS_NOT_READY', {
   explanation: 'CoreDNS had no available pod within node_ready_timeout, so pods cannot resolve names.',
   message: ({ reason }: { reason: string }) => `k3s runs, but CoreDNS does not: ${reason}`,
   fix: 'For the cause, run on a server: sudo k3s kubectl describe pods -n kube-system -l k8s-app=kube-dns. Then run the same command again; to wait longer, raise node_ready_timeout.',
-  example: { reason: 'pod coredns-ccb96694c-x7k2p is ImagePullBackOff' },
+  example: { reason: 'it exits with code 1 (3 restarts)' },
 });
 
 export const addonDisabledPartly = declareError('ADDON_DISABLED_PARTLY', {

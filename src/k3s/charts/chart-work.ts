@@ -9,7 +9,7 @@ import { chartMovedRefusal, chartTakenRefusal } from './chart-refusals.ts';
 import { goneWait, releaseAction, removalActions, removalDangers } from './chart-removal.ts';
 import { isSameSpec, type NextSpec, nextSpec, specDiff } from './chart-spec.ts';
 import { accessSecretName, type DesiredChart, secretDigest, withDigest } from './desired-chart.ts';
-import type { HelmChart, KnownCharts } from './facts/helm-charts.ts';
+import { type HelmChart, type KnownCharts, releaseMissing } from './facts/helm-charts.ts';
 import type { Takeover } from './facts/installed-charts.ts';
 import type { Holding } from './holding.ts';
 import { allowPrivilegedPods, needsPrivilegedNamespace } from './pod-security.ts';
@@ -83,7 +83,11 @@ export class ChartWork {
       // A new job does not have to sit out the kubelet's back-off.
       const because = there.state === 'failed' ? `failed: ${there.reason}` : there.reason;
       this.#change(desired, next, there, chartActions(desired, next, there, true, this.delay), because);
-      this.phrases.push(`retry the chart ${chart.name}`);
+      this.phrases.push(
+        there.reason === releaseMissing
+          ? `install the chart ${chart.name} again: its release is gone, and any new claim is empty`
+          : `retry the chart ${chart.name}`,
+      );
     } else {
       if (there.state === 'installing') this.#wait(chart, installWaits(chart, this.delay), 'Helm is running');
       else if (there.isAwaited && chart.wait)

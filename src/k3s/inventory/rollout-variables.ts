@@ -66,7 +66,7 @@ export const rolloutVariables = {
     scope: 'node',
     default: [],
     description:
-      'Workloads that a rollout neither waits for nor protects, as `NAMESPACE/NAME`; `*` matches any characters. The value of the first server holds for the cluster.',
+      'Workloads that a rollout neither waits for nor protects, and that do not fail `fleet status`, as `NAMESPACE/NAME`; `*` matches any characters. The value of the first server holds for the cluster.',
     example: ['shop/reports', 'staging/*'],
   }),
   force_bootstrap: flag({

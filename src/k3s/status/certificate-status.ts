@@ -70,7 +70,8 @@ export async function certificateStatus(
   const isCaDue = nodes.some(
     ({ authorities: [first] }) => first !== undefined && first.days < 12 * expiryWarningDays,
   );
-  if (isCaDue && !warnings.some(({ code }) => code === 'CA_EXPIRED')) warnings.push(caExpires());
+  if (isCaDue && !warnings.some(({ code }) => code === 'CA_EXPIRED' || code === 'AUTHORITY_ENDS'))
+    warnings.push(caExpires());
   const errors = queried.flatMap(({ result }) => result.failed ?? []);
   const expired = problems.find(({ hasExpired }) => hasExpired)?.problem;
   return {

@@ -17,6 +17,13 @@ export const stillUnhealthy = declareError('NOT_WELL', {
   example: { waitMs: 600_000, problems: ['node1 does not answer'] },
 });
 
+export const clusterUnhealthy = stillUnhealthy.variant({
+  message: ({ problems }: { problems: readonly string[] }) =>
+    `the cluster is unhealthy:\n${problems.join('\n')}`,
+  fix: 'Fix these problems. A workload that may be down belongs in workload_exempt, as NAMESPACE/NAME.',
+  example: { problems: ['shop/web: 0 of 2 run, it exits with code 1 (3 restarts)'] },
+});
+
 export const waitWithoutServer = flagNeedsAll.variant({
   message: '--wait needs a server to query, but --limit excludes all servers',
   fix: 'Leave --limit out, or add a server to it.',
@@ -63,6 +70,12 @@ export const caExpires = declareError('AUTHORITY_ENDS', {
   fix: 'Rotate the CAs before then: fleet rotate ca; for custom CAs, fleet rotate ca --path FOLDER.',
 });
 
+export const caExpiresSoon = caExpires.variant({
+  message: ({ path, days }: { path: string; days: number }) =>
+    `the CA certificate ${path} ${expiryText(days, 'expires')}`,
+  example: { path: '/var/lib/rancher/k3s/server/tls/server-ca.crt', days: 12 },
+});
+
 export const etcdDegraded = declareError('ETCD_DEGRADED', {
   explanation: 'etcd members are down, and the cluster cannot tolerate the failure of another one.',
   message: ({ members, down }: { members: number; down: readonly string[] }) =>
@@ -102,6 +115,15 @@ export const agentNodesMissing = declareError('AGENT_NODE_MISSING', {
   example: { hosts: ['node2'] },
 });
 
+export const secondNode = declareError('SECOND_NODE', {
+  explanation:
+    'k3s has started under another host name before fleet had pinned the node name. The pods and local volumes are still on the first Node of the host.',
+  message: ({ host, first, second }: { host: string; first: string; second: string }) =>
+    `${host} has registered a second Node, ${second}. Its pods and local volumes are on its first one, ${first}`,
+  fix: 'Run fleet up, which returns to the first Node. Do not delete that Node.',
+  example: { host: 'server1', first: 'server1', second: 'nas' },
+});
+
 export const selinuxMismatch = declareError('SELINUX_MISMATCH', {
   explanation:
     "On a node that enforces SELinux, k3s' policy is not loaded, a file has a wrong label, or k3s runs in a wrong domain. `fleet up` loads the policy, restores the labels, and restarts k3s if that helps.",
@@ -111,6 +133,12 @@ export const selinuxMismatch = declareError('SELINUX_MISMATCH', {
     message: 'k3s runs in the SELinux domain unconfined_service_t instead of container_runtime_t',
     repair: 'it restarts k3s',
   },
+});
+
+export const chartWithoutRelease = chartInstallFailed.variant({
+  message: ({ chart }: { chart: string }) => `the Helm release of the chart ${chart} is gone`,
+  fix: 'For a chart of the inventory, run fleet up, which installs it again. Any claim that this creates is empty.',
+  example: { chart: 'shop' },
 });
 
 export const chartHasFailed = chartInstallFailed.variant({

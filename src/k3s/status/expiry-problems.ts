@@ -9,15 +9,21 @@ import { adminExpiry, freshestKubeconfig, k3sEntryName } from '../kubeconfig/rul
 import { dueCertificates, expiredAuthority } from '../node/certificate-renewal.ts';
 import type { K3sNodeView } from '../node/node.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
-import { certificatesExpire, kubeconfigExpires, otherCertificateExpires } from './error-codes.ts';
+import { isSigningAuthority } from '../rules/certificate-files.ts';
+import {
+  caExpiresSoon,
+  certificatesExpire,
+  kubeconfigExpires,
+  otherCertificateExpires,
+} from './error-codes.ts';
 
 export const expiryWarningDays = 30;
 
 export interface ExpiryProblem {
   readonly problem: Problem;
   readonly hasExpired: boolean;
-  /** k3s cannot work until it is solved. */
-  readonly breaksNode: boolean;
+  /** k3s uses the certificate, so the cluster is unhealthy. */
+  readonly isFailure: boolean;
 }
 
 /** The most urgent problem of each node. With an expired CA only that one, because a restart would not help any node. */
@@ -27,17 +33,23 @@ export function nodeExpiryProblems(
   for (const { node, found } of nodes) {
     const path = found && expiredAuthority(node, found);
     if (path !== undefined)
-      return [{ problem: authorityExpired({ host: node.host, path }), hasExpired: true, breaksNode: true }];
+      return [{ problem: authorityExpired({ host: node.host, path }), hasExpired: true, isFailure: true }];
   }
-  return nodes.flatMap(({ node, found }) => {
+  const ca = nodes
+    .flatMap(({ node, found }) => (node.role === 'server' ? (found?.authorities ?? []) : []))
+    .find(({ path, days }) => days < expiryWarningDays && isSigningAuthority(path));
+  const ofNodes = nodes.flatMap(({ node, found }) => {
     if (found === undefined) return [];
     const due = dueCertificates(node, found);
     const first = [...due, ...found.leaves].find(({ days }) => days < expiryWarningDays);
     if (first === undefined) return [];
     const isRenewed = due.includes(first);
     const problem = (isRenewed ? certificatesExpire : otherCertificateExpires)({ host: node.host, ...first });
-    return { problem, hasExpired: first.days < 0, breaksNode: isRenewed && first.days < 0 };
+    return { problem, hasExpired: first.days < 0, isFailure: isRenewed };
   });
+  return ca === undefined
+    ? ofNodes
+    : [{ problem: caExpiresSoon(ca), hasExpired: false, isFailure: true }, ...ofNodes];
 }
 
 /** The admin certificate of a context on the control node. */
@@ -69,5 +81,5 @@ export async function kubeconfigExpiry(
   const isRenewed =
     daysUntil(adminExpiry(ofServer, k3sEntryName(ofServer)) ?? expires, Date.now()) >= expiryWarningDays;
   const problem = kubeconfigExpires({ path, context, days, isRenewed });
-  return { expiry, problems: [{ problem, hasExpired: days < 0, breaksNode: false }] };
+  return { expiry, problems: [{ problem, hasExpired: days < 0, isFailure: false }] };
 }

@@ -1,19 +1,11 @@
 import type { FleetError, Problem } from '../../core/errors.ts';
-import type { AnyFact, Fact } from '../../engine/fact.ts';
+import type { Fact } from '../../engine/fact.ts';
 import type { Host } from '../../engine/fleet.ts';
-import { viewOf } from '../../engine/step.ts';
-import { type HelmChart, helmCharts } from '../charts/facts/helm-charts.ts';
 import type { SharedRecord } from '../facts/cluster-record.ts';
 import { type K3sNode, k3sNodes } from '../facts/nodes.ts';
 import { selinuxProblems } from '../host/selinux-problems.ts';
 import { firstNodeOf } from '../inventory/cluster.ts';
-import {
-  type ManifestState,
-  type ManifestStates,
-  manifestStates,
-} from '../manifests/facts/manifest-states.ts';
 import { type PodNetworkResult, testPodNetwork } from '../network/probe/pod-network-test.ts';
-import { manifestsFolder } from '../node/manifests-folder.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import { podNetworkRequest } from '../operation/pod-network.ts';
 import type { HostQueries, QueryResult } from '../operation/query-hosts.ts';
@@ -22,20 +14,17 @@ import { agentTokenNotSaved } from '../preflight/error-codes.ts';
 import { observedNodes, recoveryFacts } from '../recovery/observed-nodes.ts';
 import type { Role } from '../rules/paths.ts';
 import { scheduleError } from '../snapshots/schedule-failure.ts';
-import { podReleased } from '../workloads/error-codes.ts';
 import { agentFacts, missingNodeWarnings, movedDataWarnings, serverTokenWarnings } from './agent-warnings.ts';
 import { type ApiAddress, apiAddress, vipFact } from './api-address.ts';
 import { type DataAdvice, dataAdvice } from './data-advice.ts';
 import { nodeUnderPressure, selinuxMismatch } from './error-codes.ts';
 import { type ExpiryProblem, kubeconfigExpiry, nodeExpiryProblems } from './expiry-problems.ts';
-import { type ClusterServices, clusterServices } from './facts/cluster-services.ts';
-import { type ServedAddress, servedAddresses } from './facts/cluster-services-addresses.ts';
-import { type NotRunning, podsNotRunning } from './facts/pods.ts';
 import { type NodeStatus, nodeStatus, type Side, type StatusFacts, statusFacts } from './node-status.ts';
+import { observeServices, type ServicesReading, serviceFacts } from './observe-services.ts';
 import { quorumWarning } from './quorum-warning.ts';
 
 /** The state of a cluster at one moment. */
-export interface ObservedCluster extends Partial<DataAdvice> {
+export interface ObservedCluster extends Partial<DataAdvice>, ServicesReading {
   readonly apiAnswers: boolean;
   /** Without their drift. */
   readonly nodes: readonly NodeStatus[];
@@ -49,32 +38,12 @@ export interface ObservedCluster extends Partial<DataAdvice> {
   readonly passwordWarnings?: readonly Problem[];
   readonly selinuxWarnings?: readonly Problem[];
   readonly pressureWarnings?: readonly Problem[] | undefined;
-  readonly releasedPodWarnings?: readonly Problem[];
   readonly agentWarnings?: readonly Problem[];
   readonly expiry?: readonly ExpiryProblem[];
   readonly quorum?: Problem | undefined;
   readonly api: ApiAddress;
-  /** `undefined` if no API has listed them. */
-  readonly services: ObservedServices | undefined;
-  /** Why a reachable API did not list the workloads. */
-  readonly servicesError?: string;
   /** Absent if no API server answers. */
   readonly podNetwork?: PodNetworkResult | 'off' | undefined;
-}
-
-/** Without its values, which can be secret. */
-export type ObservedChart = Pick<
-  HelmChart,
-  'name' | 'namespace' | 'targetNamespace' | 'chart' | 'version' | 'state' | 'reason' | 'owner'
->;
-
-/** The workloads of a cluster. */
-export interface ObservedServices {
-  readonly charts: readonly ObservedChart[];
-  readonly manifests?: readonly ManifestState[];
-  /** Workloads with pods that are not running. */
-  readonly pods: readonly NotRunning[];
-  readonly addresses: readonly ServedAddress[];
 }
 
 interface Target {
@@ -124,7 +93,7 @@ export class ClusterObserver {
           ...recoveryFacts(nodeViewOf(this.loaded, host)),
           ...agentFacts(nodeViewOf(this.loaded, host)),
           role === 'server' ? this.#vip : undefined,
-          ...(host.name === this.#apiServer ? this.#workloadFacts(host.name) : []),
+          ...(host.name === this.#apiServer ? serviceFacts(this.loaded, host.name) : []),
         ];
         return this.queries.host(host.name, all, { timeoutMs });
       }),
@@ -142,15 +111,19 @@ export class ClusterObserver {
         elsewhere.length === 0 ? undefined : sideOfNode(identity, resultOf, one, nodeName);
       return [nodeStatus({ ...one, loaded: this.loaded, result, nodes: found, sideOf })];
     });
-    const [podNetwork, listed] = await Promise.all([
+    const [podNetwork, services] = await Promise.all([
       this.#testPodNetwork(ofCluster),
-      this.#withWorkloads(ofCluster, timeoutMs),
+      this.#services(ofCluster, found, nodes, timeoutMs),
     ]);
     return {
       apiAnswers: found !== undefined,
       podNetwork,
       nodes,
-      unmanagedNodes: this.#isLimited ? [] : unmanagedNodes(found, nodes),
+      unmanagedNodes: this.#isLimited
+        ? []
+        : unmanagedNodes(found, nodes).filter(
+            (name) => !services.services?.secondNodes?.some(({ first }) => first === name),
+          ),
       record: identity.isKnown ? identity.shared : undefined,
       ...dataAdvice(observed, this.#isLimited),
       failures: results.flatMap((result) => result.failed ?? []),
@@ -177,7 +150,6 @@ export class ClusterObserver {
           resultOf,
         ),
       ],
-      releasedPodWarnings: releasedPodWarnings(listed?.of(clusterServices)),
       expiry: await this.#expiryProblems(resultOf),
       quorum: found && quorumWarning(found, nodes),
       api: apiAddress(
@@ -186,8 +158,23 @@ export class ClusterObserver {
         ofCluster,
         this.#isLimited,
       ),
-      ...servicesIn(listed, listed && this.#manifestsOf(listed.host), unreadyNodes(found, nodes)),
+      ...services,
     };
+  }
+
+  async #services(
+    ofCluster: readonly QueryResult[],
+    nodes: readonly K3sNode[] | undefined,
+    statuses: readonly NodeStatus[],
+    timeoutMs: number | undefined,
+  ): Promise<ServicesReading> {
+    const result = await this.#withWorkloads(ofCluster, timeoutMs);
+    return result === undefined
+      ? { services: undefined }
+      : observeServices(this.loaded, result, this.queries.reader(ofCluster), {
+          nodes: nodes ?? [],
+          statuses,
+        });
   }
 
   /** The result of the server that was asked for the workloads. If its API does not answer, or is of another side, another is asked. */
@@ -200,7 +187,7 @@ export class ClusterObserver {
     const other = answering[0]?.host;
     if (asked !== undefined || other === undefined) return asked;
     this.#apiServer = other;
-    return this.queries.host(other, this.#workloadFacts(other), { timeoutMs });
+    return this.queries.host(other, serviceFacts(this.loaded, other), { timeoutMs });
   }
 
   async #testPodNetwork(results: readonly QueryResult[]): Promise<ObservedCluster['podNetwork']> {
@@ -235,16 +222,6 @@ export class ClusterObserver {
       return own !== undefined && 'nodes' in own ? [own.nodes] : [];
     });
     return read.length === 0 ? undefined : read.flat();
-  }
-
-  #workloadFacts(server: string): readonly AnyFact<unknown>[] {
-    return [clusterServices, helmCharts, this.#manifestsOf(server)];
-  }
-
-  #manifestsOf(server: string): AnyFact<ManifestStates> {
-    const { fleet } = this.loaded;
-    const host = fleet.hosts.get(server) ?? firstNodeOf(this.loaded.cluster());
-    return manifestStates(manifestsFolder(viewOf(host, fleet)));
   }
 }
 
@@ -289,56 +266,4 @@ function unmanagedNodes(
   if (nodes === undefined || statuses.some(({ error }) => error !== undefined)) return [];
   const known = new Set(statuses.map(({ node }) => node));
   return nodes.map(({ name }) => name).filter((name) => !known.has(name));
-}
-
-/** The API still shows a node as ready for 40 s after its k3s has ended. */
-function unreadyNodes(
-  nodes: readonly K3sNode[] | undefined,
-  statuses: readonly NodeStatus[],
-): ReadonlySet<string> {
-  return new Set([
-    ...(nodes ?? []).filter(({ ready }) => !ready).map(({ name }) => name),
-    ...statuses.filter(({ ready }) => ready === false).map(({ node }) => node),
-  ]);
-}
-
-function servicesIn(
-  result: QueryResult | undefined,
-  manifestsFact: AnyFact<ManifestStates> | undefined,
-  unready: ReadonlySet<string>,
-): Pick<ObservedCluster, 'services' | 'servicesError'> {
-  if (result === undefined || manifestsFact === undefined) return { services: undefined };
-  const manifests = result.of(manifestsFact);
-  const [services, charts] = [result.of(clusterServices), result.of(helmCharts)];
-  const error =
-    result.errorOf(clusterServices) ?? result.errorOf(helmCharts) ?? result.errorOf(manifestsFact);
-  if (services === undefined || charts === undefined || manifests === undefined)
-    return { services: undefined, servicesError: error?.message ?? 'no answer' };
-  if ('unavailable' in services) return { services: undefined, servicesError: services.unavailable };
-  if ('unavailable' in charts) return { services: undefined, servicesError: charts.unavailable };
-  if ('unavailable' in manifests) return { services: undefined, servicesError: manifests.unavailable };
-  return {
-    services: {
-      manifests: manifests.manifests,
-      charts: charts.charts.map(withoutValues),
-      pods: podsNotRunning(services, unready),
-      addresses: servedAddresses(services),
-    },
-  };
-}
-
-function releasedPodWarnings(
-  services: ClusterServices | { unavailable: string } | undefined,
-): readonly Problem[] {
-  if (services === undefined || 'unavailable' in services) return [];
-  return services.objects
-    .filter(({ isReleased, endsAtS }) => isReleased && endsAtS === undefined)
-    .map(({ metadata, nodeName }) =>
-      podReleased({ pod: `${metadata.namespace}/${metadata.name}`, node: nodeName }),
-    );
-}
-
-function withoutValues(found: HelmChart): ObservedChart {
-  const { name, namespace, targetNamespace, chart, version, state, reason, owner } = found;
-  return { name, namespace, targetNamespace, chart, version, state, reason, owner };
 }

@@ -1,5 +1,3 @@
-import { FleetError } from '../../core/errors.ts';
-import { podNetworkBroken } from '../network/probe/error-codes.ts';
 import type { PathFailure } from '../network/probe/failures.ts';
 import type { PodNetworkResult } from '../network/probe/pod-network-test.ts';
 
@@ -23,10 +21,4 @@ export function podNetworkStatus({ podNetwork }: Observed): PodNetworkStatus {
   const { passed = [], failures = [], untested } = podNetwork ?? { untested: 'no API server answers' };
   const state = failures.length > 0 ? 'failed' : untested === undefined ? 'ok' : 'untested';
   return { state, passed: passed.length, failures, untested };
-}
-
-export function podNetworkErrors({ podNetwork }: Observed): readonly FleetError[] {
-  return typeof podNetwork === 'object' && podNetwork.failures.length > 0
-    ? [new FleetError(podNetworkBroken(podNetwork))]
-    : [];
 }

@@ -2,8 +2,8 @@ import type { ErrorCode } from '../../core/declare-error.ts';
 import { FleetError, type Problem, usageError } from '../../core/errors.ts';
 import { oneLine } from '../../core/wording.ts';
 import { changesByHost } from '../../engine/events/plan-counts.ts';
+import { isListed } from '../health/not-running.ts';
 import { type HistoryEntry, publicEntry } from '../history/history.ts';
-import type { Condition } from '../history/operation-table.ts';
 import { historyWarningIn, warningOf } from '../history/warnings.ts';
 import { hostDriftCodes } from '../node/overrides.ts';
 import { prepareClusterRun } from '../operation/cluster-run.ts';
@@ -15,11 +15,13 @@ import { maskProblem } from '../operation/quoted-secrets.ts';
 import { planRun } from '../operation/run.ts';
 import { type ApiAddress, withProbe } from './api-address.ts';
 import { stillUnhealthy, waitWithoutServer } from './error-codes.ts';
-import type { NotRunning } from './facts/pods.ts';
+import type { ServedAddress } from './facts/served-addresses.ts';
+import { type Health, healthOf, isWarning } from './health.ts';
 import type { NodeStatus } from './node-status.ts';
-import { ClusterObserver, type ObservedCluster, type ObservedServices } from './observe-cluster.ts';
-import { type PodNetworkStatus, podNetworkErrors, podNetworkStatus } from './pod-network-status.ts';
-import { atMost, healthProblems, serviceErrors, shownPods } from './problems.ts';
+import { ClusterObserver, type ObservedCluster } from './observe-cluster.ts';
+import type { ObservedServices } from './observe-services.ts';
+import { type PodNetworkStatus, podNetworkStatus } from './pod-network-status.ts';
+import { atMost } from './problems.ts';
 import { isHopeless, untilHealthy } from './wait.ts';
 
 /** Long enough for one lost packet, which TCP retransmits after a second. */
@@ -31,13 +33,12 @@ const driftWarnings: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'MANIFEST_DATA_KEPT',
   'MANIFEST_LEFT',
   'MANIFEST_NAME',
-  'ADDON_NOT_RUNNING',
   'API_VIP_NOT_DEPRECATED',
   ...hostDriftCodes,
 ]);
 
 export interface StatusOptions {
-  /** Wait this long for the cluster to become healthy, including its pods, charts and load balancers. */
+  /** Wait this long until nothing has failed and nothing is starting. */
   readonly waitMs?: number;
   readonly forks?: number;
   /** The tasks of `up` that do not count as drift. */
@@ -45,7 +46,7 @@ export interface StatusOptions {
 }
 
 /** The document of `fleet status --output json`. Secrets are masked. */
-export interface StatusReport extends Partial<Omit<ObservedServices, 'pods'>> {
+export interface StatusReport extends Partial<Pick<ObservedServices, 'charts' | 'manifests' | 'pods'>> {
   readonly cluster: string;
   readonly apiAnswers: boolean;
   /** `initial`, or the ID that the last restore gave the cluster. */
@@ -56,13 +57,15 @@ export interface StatusReport extends Partial<Omit<ObservedServices, 'pods'>> {
   /** Nodes that are not in the inventory. */
   readonly strangers: readonly string[];
   readonly warnings: readonly Problem[];
-  /** Missing and stale data, a lost quorum, a full etcd, expired certificates, a broken pod network, and failed manifests, charts and scheduled snapshots. */
+  /** Why the cluster is unhealthy, besides its nodes and its API. */
   readonly errors: readonly Problem[];
   readonly api: ApiAddress;
   readonly podNetwork: PodNetworkStatus;
-  readonly pods: readonly Omit<NotRunning, 'isStarting'>[] | undefined;
+  readonly addresses?: readonly Omit<ServedAddress, 'ageS'>[];
   /** The problems that `waitMs` waits for. */
   readonly missing: readonly string[];
+  /** Those of them that are no failure yet. */
+  readonly starting: readonly string[];
   /** The last entry of the history. */
   readonly lastChange?: HistoryEntry;
 }
@@ -103,15 +106,13 @@ export async function clusterStatus(
   // Both must have ended before either error is thrown.
   await Promise.allSettled([probing, planning]);
   const [observed, drift] = [await probing, await planning];
-  const report = redactor.maskDeep(reportOf(loaded, observed, drift), () => 'own');
-  const { missing, errors, nodes, apiAnswers } = report;
-  const areReady = apiAnswers && nodes.every(({ ready, error }) => ready === true && error === undefined);
-  const hasTimedOut = waitMs !== undefined && missing.length > 0 && !isHopeless(observed);
+  const health = healthOf(observed);
+  const report = redactor.maskDeep(reportOf(loaded, observed, health, drift), () => 'own');
+  const { missing } = report;
+  const isWaitOpen = waitMs !== undefined && missing.length > 0;
+  const hasTimedOut = isWaitOpen && !isHopeless(observed);
   return {
-    isHealthy:
-      errors.length === 0 &&
-      report.operation === undefined &&
-      (waitMs === undefined ? areReady : missing.length === 0),
+    isHealthy: health.isHealthy && !isWaitOpen,
     report,
     observed,
     isDriftKnown: drift.changes !== undefined,
@@ -121,31 +122,17 @@ export async function clusterStatus(
   };
 }
 
-function reportOf(loaded: LoadedCluster, observed: ObservedCluster, drift: Drift): StatusReport {
-  const {
-    apiAnswers,
-    record,
-    conditions = [],
-    quorum,
-    services,
-    snapshotErrors = [],
-    selinuxWarnings = [],
-  } = observed;
+function reportOf(
+  loaded: LoadedCluster,
+  observed: ObservedCluster,
+  health: Health,
+  drift: Drift,
+): StatusReport {
+  const { apiAnswers, record, conditions = [], quorum, services, selinuxWarnings = [] } = observed;
   const isStarting = ({ service }: NodeStatus): boolean => service === 'activating';
   const isApiStarting = !apiAnswers && observed.nodes.some((one) => one.role === 'server' && isStarting(one));
   const { expiry = [], dataErrors = [], dataWarnings = [] } = observed;
-  const isWarning = ({ name, operation }: Condition): boolean =>
-    operation !== undefined || name === 'two clusters';
   const open = conditions.findLast(({ operation }) => operation);
-  const podNetwork = podNetworkStatus(observed);
-  const errors = [
-    ...conditions.flatMap((condition) => (isWarning(condition) ? [] : new FleetError(condition.problem))),
-    ...dataErrors.map((problem) => new FleetError(problem)),
-    ...expiry.flatMap(({ problem, breaksNode }) => (breaksNode ? new FleetError(problem) : [])),
-    ...snapshotErrors,
-    ...podNetworkErrors(observed),
-    ...(services === undefined ? [] : serviceErrors(services)),
-  ];
   return {
     cluster: loaded.cluster().name,
     apiAnswers,
@@ -170,18 +157,19 @@ function reportOf(loaded: LoadedCluster, observed: ObservedCluster, drift: Drift
       ...(dataErrors.length + conditions.length > 0 ? [] : (observed.agentWarnings ?? [])),
       ...(observed.pressureWarnings ?? []),
       ...(observed.releasedPodWarnings ?? []),
-      ...expiry.flatMap(({ problem, breaksNode }) => (breaksNode ? [] : problem)),
+      ...expiry.flatMap(({ problem, isFailure }) => (isFailure ? [] : problem)),
       ...selinuxWarnings,
       ...drift.warnings,
     ],
-    errors: errors.map((error) => maskProblem(error.toFault(), loaded.options.redactor)),
+    errors: health.errors.map((error) => maskProblem(error.toFault(), loaded.options.redactor)),
     api: observed.api,
-    podNetwork,
+    podNetwork: podNetworkStatus(observed),
     charts: services?.charts,
     manifests: services?.manifests,
-    pods: services && shownPods(services.pods).map(({ isStarting: _never, ...pod }) => pod),
-    addresses: services?.addresses,
-    missing: healthProblems(observed),
+    pods: services?.pods.filter(isListed),
+    addresses: services?.addresses.map(({ ageS: _age, ...address }) => address),
+    missing: [...health.failures, ...health.starting],
+    starting: health.starting,
     lastChange: drift.lastChange,
   };
 }

@@ -3,8 +3,9 @@ import { formatDeadline } from '../../core/duration-text.ts';
 import { PrintedMessages } from '../../core/repeated-messages.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import { oneLine } from '../../core/wording.ts';
+import { isPermanent } from '../charts/chart-errors.ts';
+import { healthOf } from './health.ts';
 import type { ClusterObserver, ObservedCluster } from './observe-cluster.ts';
-import { hasFailedPermanently, healthProblems } from './problems.ts';
 
 export const defaultStatusWaitMs = scaled(10 * 60_000);
 /** Each poll costs a server about a second of work. */
@@ -18,11 +19,14 @@ const remindEveryMs = 60_000;
 
 /** Whether only a change of the inventory or new certificates can make the cluster healthy. */
 export function isHopeless({ services, expiry = [] }: ObservedCluster): boolean {
-  return services?.charts.some(hasFailedPermanently) === true || expiry.some(({ breaksNode }) => breaksNode);
+  return (
+    services?.charts.some(({ state, reason }) => state === 'failed' && isPermanent(reason)) === true ||
+    expiry.some(({ isFailure }) => isFailure)
+  );
 }
 
 /**
- * Polls a cluster until it is healthy, the timeout is over, or waiting cannot help. A pod that cannot start is awaited
+ * Polls a cluster until nothing has failed and nothing is starting, the timeout is over, or waiting cannot help. A pod that cannot start is awaited
  * too: it is reported at once, and somebody may fix it.
  * @param report receives each new list of problems
  * @returns the last state
@@ -41,7 +45,8 @@ export async function untilHealthy(
   let reportedAtMs = 0;
   for (;;) {
     const observed = await observer.observe(hostTimeoutMs);
-    const problems = healthProblems(observed);
+    const { failures, starting } = healthOf(observed);
+    const problems = [...failures, ...starting];
     const now = performance.now();
     const leftMs = deadline - now;
     if (problems.length === 0 || leftMs <= 0 || isHopeless(observed)) return observed;

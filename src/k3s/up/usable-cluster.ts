@@ -4,6 +4,7 @@ import type { AnyStep } from '../../engine/step.ts';
 import { allEntries, stepsOf } from '../../engine/tasks/entries.ts';
 import { type AddonsState, k3sAddonsStep } from '../addons/addons.ts';
 import { type ClusterState, k3sDnsStep } from '../addons/dns.ts';
+import { k3sVolumesStep, type VolumesState } from '../health/volumes.ts';
 import { apiNotReached } from '../host/error-codes.ts';
 import type { KubeconfigOutcome } from '../kubeconfig/fetch-kubeconfig.ts';
 import {
@@ -20,7 +21,7 @@ import { type ApprovalOptions, applyRun, type RunOutcome, succeeded } from '../o
 import { apiFailureOf } from '../preflight/facts/api-access.ts';
 
 /** What a user needs after `up`. */
-export interface ClusterSummary extends ClusterState, AddonsState {
+export interface ClusterSummary extends ClusterState, AddonsState, VolumesState {
   readonly name: string;
   /** Absent if the run had no server. */
   readonly kubeconfig?: KubeconfigResult;
@@ -89,9 +90,14 @@ export async function applyUntilUsable(
   if (!succeeded(outcome) || state === undefined) return { ...outcome, ...merged };
   if (kubeconfig !== undefined && !isServerOutIn(results.get(k3sKubeconfigStep)))
     await warnWithoutApiAccess(run, context);
-  const { starting } = (results.get(k3sAddonsStep) ?? {}) as AddonsState;
+  const { starting, stuck, notRunning } = (results.get(k3sAddonsStep) ?? {}) as AddonsState;
+  const { lostClaims } = (results.get(k3sVolumesStep) ?? {}) as VolumesState;
   const name = await run.shownName();
-  return { ...outcome, ...merged, cluster: { ...state, starting, name, ...merged } };
+  return {
+    ...outcome,
+    ...merged,
+    cluster: { ...state, starting, stuck, notRunning, lostClaims, name, ...merged },
+  };
 }
 
 /** Pods that wait for each other or for cluster DNS end a run before the test, which then names the cause. */

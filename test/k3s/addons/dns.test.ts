@@ -22,6 +22,7 @@ const tainted = (taint: string): K3sNode =>
     marks: { labels: {}, taints: [parseTaint(taint) ?? []].flat(), byFleet: { labels: [], taints: [] } },
   });
 const pending: DnsState = { kind: 'pending', because: 'pod coredns-1 is ContainerCreating' };
+const fact = dnsState({ folder: '/manifests', disabled: [] });
 const noCni = { server_config_yaml: 'flannel-backend: none' };
 
 async function plan(
@@ -78,8 +79,9 @@ describe('cluster DNS', () => {
   });
 
   it('is not awaited while its pod is on a node that is down', async () => {
-    const pod = { name: 'coredns-1', phase: 'Running', isReady: false, ageS: 900, reason: '', message: '' };
-    expect(await plan({ ...pending, pod }, [node(), node({ ready: false })])).toMatchObject({
+    const nodes = [node(), node({ name: 'a1', ready: false })];
+    expect(await plan({ ...pending, nodes: ['s1'] }, nodes)).toMatchObject({ verdict: 'change' });
+    expect(await plan({ ...pending, nodes: ['a1'] }, nodes)).toMatchObject({
       result: { dns: 'off' },
     });
   });
@@ -106,9 +108,9 @@ describe('cluster DNS', () => {
   });
 
   const coreDns = (replicas: number, status = {}) => [
-    { metadata: { name: 'coredns' }, spec: { replicas }, status },
+    { metadata: { namespace: 'kube-system', name: 'coredns' }, spec: { replicas }, status },
   ];
-  const refused = { conditions: [{ type: 'ReplicaFailure', message: 'exceeded quota' }] };
+  const refused = { conditions: [{ type: 'ReplicaFailure', status: 'True', message: 'exceeded quota' }] };
   const events = [
     {
       involvedObject: { namespace: 'kube-system', name: 'coredns-1' },
@@ -121,16 +123,20 @@ describe('cluster DNS', () => {
 
   it('that runs costs one request', async () => {
     const api = apiWith(workloads({ deployments: coreDns(2, { availableReplicas: 1 }) }));
-    expect(await readFrom(api, dnsState('/server'))).toEqual({ kind: 'running' });
+    expect(await readFrom(api, fact)).toEqual({ kind: 'running' });
     expect(api.asked).toHaveLength(1);
   });
 
   it.each<[Partial<DnsState>, Served]>([
     [{ kind: 'pending', because: 'it is not installed yet' }, workloads({})],
     [{ kind: 'pending', because: 'the API does not answer: down' }, down(1)],
-    [{ kind: 'off', because: 'CoreDNS is scaled to 0' }, workloads({ deployments: coreDns(0) })],
     [
-      { kind: 'pending', because: 'pod coredns-1 is ErrImagePull: no such host' },
+      { kind: 'off', because: 'CoreDNS is scaled to 0', hasFailed: true },
+      workloads({ deployments: coreDns(0) }),
+    ],
+    [{ kind: 'running' }, workloads({ deployments: coreDns(0), slices: [{ endpoints: [{}] }] })],
+    [
+      { kind: 'pending', because: 'the image coredns cannot be pulled', hasFailed: true, nodes: ['s1'] },
       workloads({ deployments: coreDns(1), pods: [waitingPod('ErrImagePull', 'no such host')], events }),
     ],
     [
@@ -138,20 +144,16 @@ describe('cluster DNS', () => {
       workloads({ deployments: coreDns(1, refused) }),
     ],
     [
-      { because: 'pod coredns-1 is ContainerCreating: runc failed' },
+      { because: 'it has not started: runc failed' },
       workloads({ deployments: coreDns(1), pods: [waitingPod('ContainerCreating')], events }),
     ],
-    [
-      { because: 'pod coredns-1 is CrashLoopBackOff: runc failed' },
-      workloads({ deployments: coreDns(1), pods: [waitingPod('CrashLoopBackOff', 'back-off 10s')], events }),
-    ],
   ])('is read as %j', async (state, served) => {
-    expect(await readFrom(served, dnsState('/server'))).toMatchObject(state);
+    expect(await readFrom(served, fact, () => ({ stdout: 'coredns.yaml' }))).toMatchObject(state);
   });
 
   it('is off without its manifest, unless k3s has never started', async () => {
     const kinds = [workloads({}), down(1), down(noKubeconfig)].map(
-      async (served) => (await readFrom(served, dnsState('/server'), () => ({ code: 1 }))).kind,
+      async (served) => (await readFrom(served, fact)).kind,
     );
     expect(await Promise.all(kinds)).toEqual(['off', 'off', 'pending']);
   });

@@ -1,25 +1,28 @@
 import type { Served } from '../../kubernetes/api-with.ts';
 
-type Lists = Partial<Record<'deployments' | 'jobs' | 'charts' | 'pods' | 'events', unknown>>;
+type Lists = Partial<Record<'deployments' | 'pods' | 'events' | 'slices', unknown>>;
 
 /** The API of a cluster with these objects in kube-system. */
-export function workloads({ deployments = [], jobs = [], charts, pods = [], events = [] }: Lists): Served {
+export function workloads({ deployments = [], pods = [], events = [], slices = [] }: Lists): Served {
   return {
     '/apis/apps/v1/namespaces/kube-system/deployments': deployments,
-    '/apis/batch/v1/namespaces/kube-system/jobs': jobs,
-    '/apis/helm.cattle.io/v1/namespaces/kube-system/helmcharts': charts,
+    '/apis/apps/v1/namespaces/kube-system/statefulsets': [],
+    '/apis/apps/v1/namespaces/kube-system/daemonsets': [],
+    '/apis/discovery.k8s.io/v1/namespaces/kube-system/endpointslices': slices,
     '/api/v1/namespaces/kube-system/pods': pods,
     '/api/v1/namespaces/kube-system/events': events,
   };
 }
 
 export function waitingPod(reason: string, message?: string): object {
+  const ownerReferences = [{ kind: 'ReplicaSet', name: 'coredns-5d8f', controller: true }];
   return {
-    metadata: { name: 'coredns-1' },
+    metadata: { namespace: 'kube-system', name: 'coredns-1', ownerReferences },
+    spec: { nodeName: 's1' },
     status: {
       phase: 'Pending',
       conditions: [{ type: 'Ready', status: 'False' }],
-      containerStatuses: [{ state: { waiting: { reason, message } } }],
+      containerStatuses: [{ image: 'coredns', state: { waiting: { reason, message } } }],
     },
   };
 }

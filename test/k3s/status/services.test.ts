@@ -1,12 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import type { NotRunning } from '../../../src/k3s/status/facts/pods.ts';
+import type { NotRunning } from '../../../src/k3s/health/not-running.ts';
+import { healthOf } from '../../../src/k3s/status/health.ts';
 import type { NodeStatus } from '../../../src/k3s/status/node-status.ts';
-import type {
-  ObservedChart,
-  ObservedCluster,
-  ObservedServices,
-} from '../../../src/k3s/status/observe-cluster.ts';
-import { healthProblems } from '../../../src/k3s/status/problems.ts';
+import type { ObservedCluster } from '../../../src/k3s/status/observe-cluster.ts';
+import type { ObservedChart, ObservedServices } from '../../../src/k3s/status/observe-services.ts';
 import { untilHealthy } from '../../../src/k3s/status/wait.ts';
 import { createPalette } from '../../../src/ui/color.ts';
 import { servicesText } from '../../../src/ui/status-services.ts';
@@ -42,6 +39,11 @@ function seen(
     services: { charts: [], pods: [], addresses: [], ...services },
     ...more,
   };
+}
+
+function healthProblems(observed: ObservedCluster): readonly string[] {
+  const { failures, starting } = healthOf(observed);
+  return [...failures, ...starting];
 }
 
 const shown = (one: ObservedCluster): readonly string[] =>
@@ -80,13 +82,13 @@ describe('below the nodes', () => {
     ];
     const lines = shown(seen({ pods })).slice(1);
     expect(lines).toHaveLength(11);
-    expect(lines[0]).toBe('Pods       2 workloads: the node agent-1 is not ready');
+    expect(lines[0]).toBe('Pods       shop/a, shop/b: the node agent-1 is not ready');
     expect(lines[1]).toBe('           shop/web-0: 0 of 2 run, it exits with code 1 (3 restarts)');
     expect(lines[10]).toBe('           and 2 more workloads');
   });
 
   it('addresses say where a name has to lead', () => {
-    const named = { namespace: 'shop', name: 'web' } as const;
+    const named = { namespace: 'shop', name: 'web', ageS: 5 } as const;
     const addresses = [
       { ...named, kind: 'Ingress', urls: ['https://shop.example.org'], addresses: ['10.0.0.40'] },
       { ...named, kind: 'Service', urls: ['http://10.0.0.4'], addresses: ['10.0.0.4', '10.0.0.40'] },
@@ -115,9 +117,68 @@ describe('below the nodes', () => {
   });
 });
 
+describe('the verdict', () => {
+  const balancer = { kind: 'Service', namespace: 'shop', name: 'web', urls: [], addresses: [] } as const;
+  const lostVolumes = [{ claim: 'shop/data', path: '/srv/data', host: 'server-1' }];
+  const vipOn = (heldBy?: string[]) => ({
+    api: { url: undefined, virtual: [{ address: '10.0.0.10', heldBy }], servers: [] },
+  });
+  const coreDns = stuck('coredns', { namespace: 'kube-system' });
+  const noDns = { kind: 'pending', because: 'it is starting' } as const;
+
+  it.each<[ObservedCluster, string]>([
+    [seen({ pods: [stuck('web')] }), 'shop/web: 0 of 2 run, it exits with code 1'],
+    [seen({ pods: [stuck('web')], exempt: ['shop/api'] }), 'shop/web'],
+    [
+      seen({ dns: { kind: 'off', because: 'CoreDNS is scaled to 0', hasFailed: true } }),
+      'cluster DNS has no ready pod: CoreDNS is scaled to 0',
+    ],
+    [seen({ dns: noDns, pods: [coreDns], exempt: ['*'] }), 'cluster DNS has no ready pod: it exits'],
+    [seen({ lostVolumes }), 'shop/data: /srv/data does not exist on server-1'],
+    [seen({}, vipOn([])), '10.0.0.10 is on no server'],
+    [seen({ charts: [chart('traefik', { owner: 'k3s', state: 'failed', reason: 'no image' })] }), 'no image'],
+    [seen({ charts: [chart('web', { state: 'installing', isOverdue: true })] }), 'the chart web'],
+    [seen({ addresses: [{ ...balancer, ageS: 600 }] }), 'shop/web has no address'],
+    [seen({}, { services: undefined, servicesError: 'timeout' }), 'cannot list the workloads: timeout'],
+  ])('is unhealthy, with one error (%#): $1', (observed, cause) => {
+    expect(healthOf(observed)).toMatchObject({
+      isHealthy: false,
+      errors: [{ message: expect.stringContaining(cause) }],
+    });
+  });
+
+  it.each<[string, ObservedCluster, number]>([
+    ['a workload that starts', seen({ pods: [stuck('web', { isStarting: true })] }), 1],
+    ['CoreDNS that starts', seen({ dns: noDns, pods: [{ ...coreDns, isStarting: true }] }), 1],
+    [
+      'a new chart and load balancer',
+      seen({ charts: [chart('web', { state: 'installing' })], addresses: [{ ...balancer, ageS: 599 }] }),
+      2,
+    ],
+    ['disabled CoreDNS', seen({ dns: { kind: 'off', because: 'CoreDNS is disabled' } }), 0],
+    ['what is exempt', seen({ pods: [stuck('web')], lostVolumes, exempt: ['shop/*'] }), 0],
+    ['an inventory of agents', seen({}, { services: undefined }), 0],
+    ['a virtual IP outside of the limit', seen({}, vipOn()), 0],
+  ])('is healthy with %s', (_name, observed, starting) => {
+    const health = healthOf(observed);
+    expect([health.isHealthy, health.errors, health.starting.length]).toEqual([true, [], starting]);
+  });
+
+  it('leaves an exempt workload in the list', () => {
+    expect(shown(seen({ pods: [stuck('web')], exempt: ['shop/*'] }))[1]).toContain('shop/web');
+  });
+});
+
 describe('--wait', () => {
   it('waits for all of it', () => {
-    const service = { kind: 'Service', namespace: 'shop', name: 'web', urls: [], addresses: [] } as const;
+    const service = {
+      kind: 'Service',
+      namespace: 'shop',
+      name: 'web',
+      urls: [],
+      addresses: [],
+      ageS: 5,
+    } as const;
     const bad = seen(
       {
         charts: [chart('metallb', { state: 'installing' })],

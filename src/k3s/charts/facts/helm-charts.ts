@@ -1,6 +1,16 @@
 import type { ApiFact } from '../../../engine/fact.ts';
-import { type ApiObject, apiPath, type Condition, conditionOf } from '../../../kubernetes/api-object.ts';
+import { ApiFailure } from '../../../kubernetes/api-failure.ts';
+import {
+  type ApiObject,
+  apiPath,
+  type Condition,
+  conditionOf,
+  secondsOf,
+} from '../../../kubernetes/api-object.ts';
 import type { Api } from '../../../kubernetes/api-reader.ts';
+import { listEvidence } from '../../facts/deletion-evidence.ts';
+import { type CheckedObject, checkDeletion } from '../../facts/deletion-verdicts.ts';
+import { errorGraceS, startGraceS } from '../../facts/pod-trouble.ts';
 import { isAddonOfK3s } from '../../rules/addons.ts';
 import { hasFailed, retryReason } from '../chart-errors.ts';
 import { withDigest } from '../desired-chart.ts';
@@ -28,6 +38,8 @@ export interface HelmChart {
   readonly state: 'deployed' | 'installing' | 'failed' | 'removing';
   /** The error from Helm or Kubernetes, or why Helm retries a chart that is `installing`; else empty. */
   readonly reason: string;
+  /** Its job, or its uninstall, has taken longer than a start may. */
+  readonly isOverdue?: boolean;
   readonly owner: 'fleet' | 'k3s' | 'others';
   /** Whether fleet still has to wait for the pods after the last change. */
   readonly isAwaited: boolean;
@@ -73,6 +85,9 @@ export function chartsPath(
 /** What the HelmChart object alone says. */
 interface ListedChart extends Omit<HelmChart, keyof Progress | 'hasSucceeded'> {
   readonly progress: Progress | undefined;
+  readonly deletedAt: string | undefined;
+  /** False if its user has told k3s to leave it alone, or to store its release elsewhere. */
+  readonly expectsRelease: boolean;
 }
 
 type Progress = Pick<HelmChart, 'state' | 'reason'>;
@@ -129,6 +144,8 @@ function listedChartOf({
     createdAt: creationTimestamp,
     spec: withDigest(spec),
     progress: progress(),
+    deletedAt: deletionTimestamp,
+    expectsRelease: !(unmanagedAnnotation in annotations) && (spec.driver || 'secret') === 'secret',
   };
 }
 
@@ -137,7 +154,7 @@ export async function chartStates(
   api: Api,
   { charts, releases, pods }: ChartListing,
 ): Promise<readonly HelmChart[]> {
-  const states = charts.map(async ({ progress, ...chart }): Promise<HelmChart> => {
+  const states = charts.map(async ({ progress, deletedAt, expectsRelease, ...chart }): Promise<HelmChart> => {
     const release = releases.get(`${chart.targetNamespace} ${chart.name}`);
     const lacksVersion = chart.version === undefined && chart.chart !== '' && !chart.chart.endsWith('.tgz');
     const [pod, others] = jobPods(pods, chart);
@@ -149,14 +166,57 @@ export async function chartStates(
     ]);
     const status = release?.status ?? '';
     const error = (status === 'failed' && info.description) || log;
+    const ageS = (time: string): number => api.nowS() - (secondsOf(time) ?? api.nowS());
+    const isJobOver =
+      pod.phase === 'Succeeded'
+        ? ageS(pod.finishedAt) >= releaseLagS
+        : pod === noPod && ageS(chart.createdAt) >= errorGraceS;
     return {
       ...chart,
       version: chart.version ?? info.version,
-      ...(progress ?? jobProgress(chart.spec, { status, error }, pod, others)),
+      ...(progress ??
+        (release === undefined && isJobOver
+          ? await withoutRelease(api, chart, expectsRelease)
+          : jobProgress(chart.spec, { status, error }, pod, others))),
+      isOverdue: ageS(deletedAt ?? pod.createdAt) >= startGraceS,
       hasSucceeded: release?.hasSucceeded === true,
     };
   });
   return (await Promise.all(states)).sort((one, other) => (one.name < other.name ? -1 : 1));
+}
+
+/** The releases and the pods are listed at the same time, so a job that has just ended may seem to have left none. */
+const releaseLagS = 5;
+
+export const releaseMissing = 'Helm has no release of it';
+
+/** A tool that has adopted the objects of a chart may have deleted its release on purpose. */
+async function withoutRelease(
+  api: Api,
+  { namespace, name }: Pick<HelmChart, 'namespace' | 'name'>,
+  expectsRelease: boolean,
+): Promise<Progress> {
+  if (!expectsRelease) return { state: 'deployed', reason: '' };
+  try {
+    const [checked] = await checkCharts(api, [name], namespace);
+    return checked?.releaseManager ? { state: 'deployed', reason: '' } : failed(releaseMissing);
+  } catch (error) {
+    if (error instanceof ApiFailure) return { state: 'installing', reason: '' };
+    throw error;
+  }
+}
+
+/** What deleting these HelmCharts would do, and who manages them. */
+export async function checkCharts(
+  api: Api,
+  names: readonly string[],
+  namespace = 'kube-system',
+): Promise<readonly CheckedObject[]> {
+  if (names.length === 0) return [];
+  const resource = { apiVersion: chartApiVersion, kind: 'HelmChart', plural: 'helmcharts' };
+  const all = await listEvidence(api, resource, { namespace });
+  const named = all.filter(({ name }) => names.includes(name));
+  return (await checkDeletion(api, named)).candidates;
 }
 
 function jobProgress(

@@ -1,7 +1,7 @@
 import { apiPath, conditionOf, withQuery } from '../../../kubernetes/api-object.ts';
 import type { Api } from '../../../kubernetes/api-reader.ts';
 import { awaitsCreation } from '../../facts/pod-events.ts';
-import type { PodObject } from '../../facts/pod-trouble.ts';
+import { type PodObject, passingConfigErrors } from '../../facts/pod-trouble.ts';
 import type { HelmAttempts } from '../chart-errors.ts';
 import { emptyIfRefused } from './helm-releases.ts';
 
@@ -15,6 +15,7 @@ export interface HelmPod {
   readonly chart: string;
   readonly jobUid: string;
   readonly phase: string;
+  readonly createdAt: string;
   /** Its failed attempts; 0 once it has succeeded. */
   readonly failures: number;
   readonly isRunning: boolean;
@@ -37,13 +38,15 @@ export function helmPodOf({ metadata, status = {} }: PodObject): HelmPod {
   } = containerStatuses[0] ?? {};
   const ended = terminated ?? lastState?.terminated;
   const hasFailed = phase !== 'Succeeded' && [terminated, lastState?.terminated].some((one) => one?.exitCode);
-  const isStuck = /BackOff|Err/.test(waiting?.reason ?? '');
+  const isStuck =
+    /BackOff|Err/.test(waiting?.reason ?? '') && !passingConfigErrors.test(waiting?.message ?? '');
   return {
     namespace: metadata.namespace ?? '',
     name: metadata.name,
     chart: metadata.labels?.[jobLabel] ?? '',
     jobUid: metadata.ownerReferences?.[0]?.uid ?? '',
     phase,
+    createdAt: metadata.creationTimestamp ?? '',
     // The restart count rises only with the restart.
     failures: hasFailed ? restartCount + (running === undefined ? 1 : 0) : 0,
     isRunning: running !== undefined,

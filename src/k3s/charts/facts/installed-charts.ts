@@ -1,16 +1,14 @@
 import type { ApiFact } from '../../../engine/fact.ts';
 import { type ApiObject, apiPath, type StringMap } from '../../../kubernetes/api-object.ts';
 import type { Api } from '../../../kubernetes/api-reader.ts';
-import { listEvidence } from '../../facts/deletion-evidence.ts';
-import { type CheckedObject, checkDeletion } from '../../facts/deletion-verdicts.ts';
 import { secretDigest } from '../desired-chart.ts';
 import type { Holding } from '../holding.ts';
 import {
   type ChartListing,
   chartAnnotation,
-  chartApiVersion,
   chartStates,
   chartsPath,
+  checkCharts,
   type HelmCharts,
   listCharts,
   noCharts,
@@ -132,18 +130,6 @@ async function checkLeftCharts(
     else if (releaseManager !== '') takeovers.set(name, { manager: releaseManager, of: 'release' });
   }
   return { holdings, takeovers };
-}
-
-async function checkCharts(api: Api, names: readonly string[]): Promise<readonly CheckedObject[]> {
-  if (names.length === 0) return [];
-  const resource = { apiVersion: chartApiVersion, kind: 'HelmChart', plural: 'helmcharts' };
-  const all = await listEvidence(api, resource, { namespace: 'kube-system' });
-  return (
-    await checkDeletion(
-      api,
-      all.filter(({ name }) => names.includes(name)),
-    )
-  ).candidates;
 }
 
 async function holdingsOf(api: Api, release: Release | undefined): Promise<readonly Holding[]> {

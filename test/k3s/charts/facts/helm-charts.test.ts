@@ -3,6 +3,7 @@ import { contentDigest } from '../../../../src/k3s/charts/desired-chart.ts';
 import { type HelmChart, helmCharts } from '../../../../src/k3s/charts/facts/helm-charts.ts';
 import { ApiFailure } from '../../../../src/kubernetes/api-failure.ts';
 import { readFrom, type Served } from '../../../kubernetes/api-with.ts';
+import { clusterWith, object } from '../../facts/cluster-with.ts';
 import { chartObject, type HelmObjects, jobPod, revision, withHelm } from '../helm-objects.ts';
 
 async function chartsIn(objects: HelmObjects, more: Served = {}): Promise<readonly HelmChart[]> {
@@ -27,6 +28,7 @@ test('the newest revision of a release says whether its chart is deployed', asyn
       reason: '',
       owner: 'fleet',
       isAwaited: false,
+      isOverdue: false,
       createdAt: '2026-01-01T00:00:00Z',
       hasSucceeded: true,
       spec: chartObject().spec,
@@ -126,6 +128,46 @@ test('the version is in the object, in the name of the archive or in the release
   const revisions = [revision(1, 'deployed', { chart: { metadata: { version: '2.0.1' } } })];
   const charts = [chartObject('web', { version: undefined })];
   expect((await chartsIn({ charts, revisions }))[0]?.version).toBe('2.0.1');
+});
+
+describe('a chart whose job has succeeded, and that has no release', () => {
+  const ended = (finishedAt: string) => [
+    jobPod('web', 'Succeeded', { state: { terminated: { exitCode: 0, finishedAt } } }),
+  ];
+  const listed = clusterWith([]);
+
+  test('has failed', async () => {
+    expect(await chartsIn({ pods: ended('2026-01-01T00:00:00Z') }, listed)).toMatchObject([
+      { state: 'failed', reason: 'Helm has no release of it' },
+    ]);
+  });
+
+  test('is left to a tool that has taken over its objects', async () => {
+    const taken = object('v1', 'ConfigMap', {
+      annotations: { 'meta.helm.sh/release-name': 'web', 'argocd.argoproj.io/tracking-id': 'a' },
+    });
+    expect(await chartsIn({ pods: ended('2026-01-01T00:00:00Z') }, clusterWith([taken]))).toMatchObject([
+      { state: 'deployed' },
+    ]);
+  });
+
+  test.each([
+    ['stores it in a ConfigMap', chartObject('web', { driver: 'configmap' })],
+    [
+      'is not managed by k3s any more',
+      chartObject('web', {}, { 'helmcharts.helm.cattle.io/unmanaged': 'true' }),
+    ],
+  ])('has not failed if it %s', async (_name, chart) => {
+    expect(await chartsIn({ charts: [chart], pods: ended('2026-01-01T00:00:00Z') }, listed)).toMatchObject([
+      { state: 'deployed' },
+    ]);
+  });
+
+  test('is still being installed if the job has only just ended', async () => {
+    expect(await chartsIn({ pods: ended('2027-01-15T07:59:59Z') }, listed)).toMatchObject([
+      { state: 'installing' },
+    ]);
+  });
 });
 
 test('the content of a chart is known by its sum', async () => {

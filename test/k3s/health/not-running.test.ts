@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { podTrouble } from '../../../../src/k3s/facts/pod-trouble.ts';
-import type { ServedObject } from '../../../../src/k3s/status/facts/cluster-services.ts';
-import { type NotRunning, podsNotRunning } from '../../../../src/k3s/status/facts/pods.ts';
-import { podLines, shownPods } from '../../../../src/k3s/status/problems.ts';
-import { ago, type Desired, nowS, podOfWeb, served } from '../../facts/served-objects.ts';
+import { podTrouble } from '../../../src/k3s/facts/pod-trouble.ts';
+import type { WorkloadObject } from '../../../src/k3s/health/facts/workload-objects.ts';
+import { isListed, type NotRunning, notRunningIn } from '../../../src/k3s/health/not-running.ts';
+import { podLines } from '../../../src/k3s/status/problems.ts';
+import { ago, type Desired, nowS, podOfWeb, served } from './workload-objects.ts';
 
-const notRunning = (objects: readonly ServedObject[], ...unready: string[]): readonly NotRunning[] =>
-  podsNotRunning({ nowS, objects }, new Set(unready));
+const notRunning = (objects: readonly WorkloadObject[], ...unready: string[]): readonly NotRunning[] =>
+  notRunningIn({ nowS, objects }, new Set(unready));
 
-const container = (state: object, more: object = {}): ServedObject['status'] => ({
+const container = (state: object, more: object = {}): WorkloadObject['status'] => ({
   phase: 'Running',
   containerStatuses: [{ image: 'registry.lan/web:2', restartCount: 0, state, ...more }],
 });
@@ -18,11 +18,11 @@ const pullFails = container({
 const isReady = { conditions: [{ type: 'Ready', status: 'True' }] };
 
 describe('why a pod does not run', () => {
-  const pulling = (message: string): ServedObject['status'] =>
+  const pulling = (message: string): WorkloadObject['status'] =>
     container({ waiting: { reason: 'ErrImagePull', message } });
   const ended = { terminated: { exitCode: 3, reason: 'Error' } };
 
-  it.each<[string, ServedObject['status'], string, boolean]>([
+  it.each<[string, WorkloadObject['status'], string, boolean]>([
     ['an image that cannot be pulled', pullFails, 'the image registry.lan/web:2 cannot be pulled', true],
     [
       'an image that does not exist',
@@ -90,7 +90,7 @@ describe('why a pod does not run', () => {
   });
 
   it('is unknown for a restarted pod only until it has proven itself', () => {
-    const restarted = (startedAgoS: number): ServedObject =>
+    const restarted = (startedAgoS: number): WorkloadObject =>
       podOfWeb({
         status: {
           ...container({ running: { startedAt: ago(startedAgoS) } }, { restartCount: 5, lastState: ended }),
@@ -103,7 +103,7 @@ describe('why a pod does not run', () => {
 });
 
 describe('what does not run', () => {
-  const web = (status: ServedObject['status']): ServedObject =>
+  const web = (status: WorkloadObject['status']): WorkloadObject =>
     served('Deployment', 'web', { spec: { replicas: 2 }, status });
   const complete = { replicas: 2, updatedReplicas: 2, readyReplicas: 2, availableReplicas: 2 };
 
@@ -116,7 +116,7 @@ describe('what does not run', () => {
         ...isReady,
       },
     });
-    expect(podLines(shownPods(notRunning([web(complete), down, back])))).toEqual([
+    expect(podLines(notRunning([web(complete), down, back]).filter(isListed))).toEqual([
       expect.stringMatching(/web: 1 of 2 run, it has not started again since its node went down$/),
     ]);
     expect(notRunning([web(complete), back, back])).toEqual([]);
@@ -125,6 +125,7 @@ describe('what does not run', () => {
   it('has the reason of an eviction', () => {
     const evicted = podOfWeb({
       status: { phase: 'Failed', reason: 'Evicted', message: 'The node was low on memory' },
+      changedAtS: nowS - 5,
     });
     expect(notRunning([web({ replicas: 1, readyReplicas: 1 }), evicted])[0]?.reason).toContain(
       'Evicted: The node was low on memory',
@@ -163,12 +164,62 @@ describe('what does not run', () => {
 
   it('is only starting where a pod was just replaced', () => {
     const lacks = web({ ...complete, readyReplicas: 1, availableReplicas: 1 });
-    const pod = (madeAtS: number): ServedObject =>
+    const pod = (madeAtS: number): WorkloadObject =>
       podOfWeb({ status: container({ waiting: { reason: 'ContainerCreating' } }), madeAtS });
     expect(notRunning([lacks, pod(nowS - 5)])).toMatchObject([{ isStarting: true }]);
-    expect(notRunning([lacks, pod(nowS - 300)])).toMatchObject([{ isStarting: false }]);
+    expect(notRunning([lacks, pod(nowS - 590)])).toMatchObject([{ isStarting: true }]);
+    expect(notRunning([lacks, pod(nowS - 600)])).toMatchObject([{ isStarting: false }]);
     const ending = podOfWeb({ endsAtS: nowS + 10 });
     expect(notRunning([lacks, ending])).toMatchObject([{ isStarting: true }]);
+  });
+
+  const unscheduled = (message: string): Desired => ({
+    nodeName: '',
+    status: { phase: 'Pending', conditions: [{ type: 'PodScheduled', status: 'False', message }] },
+  });
+  const unready = (startedS: number, unreadyS: number): Desired => ({
+    status: {
+      ...container({ running: { startedAt: ago(startedS) } }),
+      conditions: [{ type: 'Ready', status: 'False', lastTransitionTime: ago(unreadyS) } as never],
+    },
+  });
+  const creating = (lastEvent: string): Desired => ({
+    lastEvent,
+    status: container({ waiting: { reason: 'ContainerCreating' } }),
+  });
+  const exited = (restartCount: number): Desired => ({
+    status: container({ terminated: { exitCode: 1 } }, { restartCount }),
+  });
+
+  it.each<[string, number, Desired, boolean]>([
+    ['fits no node', 1, unscheduled('0/1 nodes are available: 1 Insufficient memory'), false],
+    ['meets the taints of a new node', 30, unscheduled('1 node(s) had untolerated taint(s)'), true],
+    ['meets taints that stay', 60, unscheduled('1 node(s) had untolerated taint(s)'), false],
+    ['has exited once', 10, exited(0), true],
+    ['has exited twice', 10, exited(1), false],
+    ['has not been ready yet', 500, unready(490, 500), true],
+    ['was never ready in ten minutes', 610, unready(600, 610), false],
+    ['was ready, and fails its probe', 300, unready(290, 2), false],
+    ['pulls a large image', 500, creating('Pulling image "web"'), true],
+    ['has just missed its volume', 20, creating('MountVolume.SetUp failed'), true],
+    ['keeps missing its volume', 60, creating('MountVolume.SetUp failed'), false],
+  ])('with a pod that %s, after %i s', (_what, ageS, pod, isStarting) => {
+    const lacks = web({ ...complete, readyReplicas: 1, availableReplicas: 1 });
+    expect(notRunning([lacks, podOfWeb({ ...pod, madeAtS: nowS - ageS })])).toMatchObject([{ isStarting }]);
+  });
+
+  it('is only rolling out while an old pod has the room of a new one, or the controller has not acted yet', () => {
+    const lacks = web({ ...complete, readyReplicas: 1, availableReplicas: 1 });
+    const waiting = podOfWeb({ ...unscheduled('1 Insufficient memory'), madeAtS: nowS - 20 });
+    expect(notRunning([lacks, waiting, podOfWeb({ endsAtS: nowS + 10 })])).toMatchObject([
+      { isStarting: true },
+    ]);
+    const scaled = served('Deployment', 'web', {
+      metadata: { generation: 2 },
+      spec: { replicas: 3 },
+      status: { ...complete, observedGeneration: 1 },
+    });
+    expect(notRunning([scaled])).toMatchObject([{ isStarting: true }]);
   });
 
   it('includes workloads whose pods cannot even be made', () => {
@@ -222,6 +273,16 @@ describe('what does not run', () => {
     ['an evicted pod that should run on', { status: { phase: 'Failed', reason: 'Evicted' } }, ['pod-1']],
   ])('is judged by whether a pod may end: %s', (_what, pod, names) => {
     expect(notRunning([served('Pod', 'pod-1', pod)]).map(({ name }) => name)).toEqual(names);
+  });
+
+  it('is no failure for a Job that retries, or whose CronJob is suspended', () => {
+    expect(notRunning([served('Pod', 'pod-1', { metadata: job, ...exited(2) })])).toMatchObject([
+      { isStarting: true },
+    ]);
+    const objects = [served('Pod', 'pod-1', { metadata: job, status: pullFails })];
+    const cronJobs = [{ namespace: 'shop', name: 'backup', isSuspended: true, failure: undefined }];
+    expect(notRunning(objects)).toMatchObject([{ isStarting: false }]);
+    expect(notRunningIn({ nowS, objects, cronJobs }, new Set())).toEqual([]);
   });
 
   it('leaves the pods in which k3s runs Helm to the charts', () => {

@@ -1,4 +1,4 @@
-import type { ServedObject } from '../../../src/k3s/status/facts/cluster-services.ts';
+import type { WorkloadObject } from '../../../src/k3s/health/facts/workload-objects.ts';
 
 /** Now, in the tests that judge how long something has lasted. */
 export const nowS = 1_800_000_000;
@@ -9,30 +9,33 @@ export function ago(seconds: number): string {
 }
 
 /** What differs from the usual. */
-export type Desired = Partial<Omit<ServedObject, 'metadata' | 'spec'>> & {
-  readonly metadata?: Partial<ServedObject['metadata']>;
-  readonly spec?: Partial<ServedObject['spec']>;
+export type Desired = Partial<Omit<WorkloadObject, 'metadata' | 'spec'>> & {
+  readonly metadata?: Partial<WorkloadObject['metadata']>;
+  readonly spec?: Partial<WorkloadObject['spec']>;
 };
 
-/** An object that was made an hour ago in the namespace `shop`, as `clusterServices` reads it. */
-export function served(kind: string, name: string, { metadata, spec, ...more }: Desired = {}): ServedObject {
+/** An object that was made an hour ago in the namespace `shop`, as `listWorkloadObjects` reads it. */
+export function served(
+  kind: string,
+  name: string,
+  { metadata, spec, ...more }: Desired = {},
+): WorkloadObject {
   return {
     kind,
     metadata: { namespace: 'shop', name, generation: 0, labels: {}, ownerReferences: [], ...metadata },
-    spec: { replicas: 1, paused: false, updateStrategy: {}, rules: [], tls: [], ports: [], ...spec },
+    spec: { replicas: 1, paused: false, updateStrategy: {}, ...spec },
     status: {},
     madeAtS: nowS - 3600,
+    changedAtS: nowS - 3600,
     endsAtS: undefined,
     nodeName: 'agent-1',
     restartPolicy: 'Always',
-    routerTls: '',
-    entryPoints: '',
     ...more,
   };
 }
 
 /** A pod of the Deployment `web`. */
-export function podOfWeb(more: Desired = {}): ServedObject {
+export function podOfWeb(more: Desired = {}): WorkloadObject {
   return served('Pod', 'web-5d8f-x2k', {
     ...more,
     metadata: {

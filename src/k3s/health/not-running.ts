@@ -1,7 +1,15 @@
-import { jobLabel } from '../../charts/facts/helm-job-log.ts';
-import { type PodTrouble, podTrouble } from '../../facts/pod-trouble.ts';
-import { objectReady } from '../../rules/object-readiness.ts';
-import type { ClusterServices, ServedObject } from './cluster-services.ts';
+import { jobLabel } from '../charts/facts/helm-job-log.ts';
+import {
+  errorGraceS,
+  type PodStatus,
+  type PodTrouble,
+  podTrouble,
+  startGraceS,
+} from '../facts/pod-trouble.ts';
+import { objectReady } from '../rules/object-readiness.ts';
+import { addonNamespace } from './facts/absent-addons.ts';
+import type { ClusterWorkloads } from './facts/cluster-workloads.ts';
+import type { WorkloadObject } from './facts/workload-objects.ts';
 
 /** A workload with pods that are not running, or such a pod without a workload. */
 export interface NotRunning {
@@ -14,12 +22,14 @@ export interface NotRunning {
   readonly reason: string;
   /** The node that is not ready, if that is the reason. */
   readonly node?: string;
-  /** Whether it is merely starting, as is normal for a new or replaced pod. */
+  /** Whether it is merely starting or rolling out, and has not failed yet. */
   readonly isStarting: boolean;
 }
 
-/** A pod that takes longer to start counts as a problem, even without a reported error. */
-const usualStartS = 60;
+/** False for what is merely starting while its workload has all its replicas, and for a starting Job or bare pod. */
+export function isListed({ isStarting, kind, ready = 0, wanted = 1 }: NotRunning): boolean {
+  return !isStarting || (kind !== 'Job' && kind !== 'Pod' && ready < wanted);
+}
 
 const workloadKinds: ReadonlySet<string> = new Set(['Deployment', 'StatefulSet', 'DaemonSet']);
 
@@ -29,12 +39,12 @@ interface Now {
 }
 
 /**
- * The workloads that `kubectl rollout status` would consider incomplete, each with the reason of its worst pod. Completed pods and
- * pods being replaced are ignored. Pods of Helm jobs are reported with their charts.
+ * The workloads that `kubectl rollout status` would consider incomplete, each with the reason of its worst pod, and the CronJobs
+ * that have failed. Completed pods and pods being replaced are ignored. Pods of Helm jobs are reported with their charts.
  * @param unreadyNodes names of nodes that are not ready
  */
-export function podsNotRunning(
-  { objects, nowS }: ClusterServices,
+export function notRunningIn(
+  { objects, nowS, cronJobs = [], absentAddons = [] }: ClusterWorkloads,
   unreadyNodes: ReadonlySet<string>,
 ): readonly NotRunning[] {
   const now = { nowS, unreadyNodes };
@@ -46,7 +56,7 @@ export function podsNotRunning(
   const known = new Set(workloads.keys());
   // The ReplicaSets of an Argo Rollout with `workloadRef` are named like those of a Deployment without replicas.
   const owners = new Set([...workloads].flatMap(([key, { spec }]) => (spec.replicas > 0 ? key : [])));
-  const groups = new Map<string, { readonly owner: Named; readonly pods: ServedObject[] }>();
+  const groups = new Map<string, { readonly owner: Named; readonly pods: WorkloadObject[] }>();
   for (const pod of objects) {
     if (pod.kind !== 'Pod' || jobLabel in pod.metadata.labels) continue;
     const owner = ownerOf(pod, owners);
@@ -59,13 +69,43 @@ export function podsNotRunning(
   );
   const others = [...groups].flatMap(([key, { owner, pods }]): readonly NotRunning[] => {
     const worst = known.has(key) ? undefined : worstOf(pods.filter(shouldRun), now);
-    return worst === undefined ? [] : [{ ...owner, ...worst }];
+    if (worst === undefined) return [];
+    if (owner.kind !== 'Job') return [{ ...owner, ...worst }];
+    const cronJob = cronJobs.find(
+      ({ namespace, name }) => namespace === owner.namespace && name === owner.name,
+    );
+    if (cronJob?.isSuspended || cronJob?.failure !== undefined) return [];
+    // A Job retries until its backoffLimit.
+    return [
+      {
+        ...owner,
+        ...worst,
+        isStarting: worst.isStarting || (worst.node === undefined && pods.every(hasRun)),
+      },
+    ];
   });
-  return [...incomplete, ...others].sort((one, other) => (keyOf(one) < keyOf(other) ? -1 : 1));
+  const failedRuns = cronJobs.flatMap(({ namespace, name, failure }) =>
+    failure === undefined ? [] : { kind: 'CronJob', namespace, name, reason: failure, isStarting: false },
+  );
+  const absent = absentAddons.map(({ name, reason, hasFailed }) => ({
+    kind: 'Deployment',
+    namespace: addonNamespace,
+    name,
+    reason,
+    isStarting: !hasFailed,
+  }));
+  return [...incomplete, ...others, ...failedRuns, ...absent].sort((one, other) =>
+    keyOf(one) < keyOf(other) ? -1 : 1,
+  );
 }
 
-function ofWorkload(workload: ServedObject, pods: readonly ServedObject[], now: Now): NotRunning | undefined {
-  const worst = worstOf(pods.filter(isWanted), now);
+function ofWorkload(
+  workload: WorkloadObject,
+  pods: readonly WorkloadObject[],
+  now: Now,
+): NotRunning | undefined {
+  const isReplacing = pods.some(({ endsAtS }) => endsAtS !== undefined && now.nowS - endsAtS < errorGraceS);
+  const worst = worstOf(pods.filter(isWanted), now, isReplacing);
   if (worst === undefined && objectReady(ignoringManualUpdates(workload)) === true) return undefined;
   const { kind, metadata, status, spec } = workload;
   const isDaemon = kind === 'DaemonSet';
@@ -88,7 +128,7 @@ function ofWorkload(workload: ServedObject, pods: readonly ServedObject[], now: 
   };
 }
 
-function isReady({ status, nodeName }: ServedObject, { unreadyNodes }: Now): boolean {
+function isReady({ status, nodeName }: WorkloadObject, { unreadyNodes }: Now): boolean {
   return (
     !unreadyNodes.has(nodeName) &&
     status.conditions?.some((one) => one.type === 'Ready' && one.status === 'True') === true
@@ -99,8 +139,8 @@ type Why = Pick<NotRunning, 'reason' | 'node' | 'isStarting'>;
 
 /** Why a workload is not complete although none of its pods has a problem. */
 function incompleteReason(
-  { status, madeAtS }: ServedObject,
-  pods: readonly ServedObject[],
+  { status, metadata, changedAtS }: WorkloadObject,
+  pods: readonly WorkloadObject[],
   missing: number,
   { nowS, unreadyNodes }: Now,
 ): Why {
@@ -113,22 +153,27 @@ function incompleteReason(
   const ending = pods.find(({ endsAtS }) => endsAtS !== undefined);
   if (ending !== undefined) {
     if (unreadyNodes.has(ending.nodeName)) return onNode(ending.nodeName);
-    const isLate = nowS - (ending.endsAtS ?? nowS) >= usualStartS;
+    const isLate = nowS - (ending.endsAtS ?? nowS) >= startGraceS;
     return { reason: `the pod ${ending.metadata.name} is still terminating`, isStarting: !isLate };
   }
   const [failed] = pods.filter((pod) => pod.status.phase === 'Failed').sort((a, b) => b.madeAtS - a.madeAtS);
-  if (missing > 0 && failed !== undefined)
+  // A pod that failed long ago says nothing about a rollout.
+  if (missing > 0 && failed !== undefined && nowS - failed.changedAtS < startGraceS)
     return {
       reason: `the pod ${failed.metadata.name} has ended: ${podTrouble(failed, nowS)?.reason}`,
       isStarting: false,
     };
-  return missing > 0 && nowS - madeAtS >= usualStartS
-    ? { reason: 'its controller has not created the missing pods', isStarting: false }
-    : { reason: 'it is starting', isStarting: true };
+  // A change of the scale leaves no time in the object.
+  const isNew = Number(status.observedGeneration ?? 0) < metadata.generation;
+  if (isNew || nowS - changedAtS < startGraceS) return { reason: 'it is starting', isStarting: true };
+  return {
+    reason: missing > 0 ? 'its controller has not created the missing pods' : 'its rollout makes no progress',
+    isStarting: false,
+  };
 }
 
 /** For a paused, `OnDelete` or partitioned rollout, outdated pods are intended and count as updated. */
-function ignoringManualUpdates(workload: ServedObject): ServedObject {
+function ignoringManualUpdates(workload: WorkloadObject): WorkloadObject {
   const { spec, status } = workload;
   const { type, rollingUpdate } = spec.updateStrategy;
   if (spec.paused !== true && type !== 'OnDelete' && !rollingUpdate?.partition) return workload;
@@ -142,22 +187,42 @@ function ignoringManualUpdates(workload: ServedObject): ServedObject {
   };
 }
 
-/** The most serious pod problem. A pod's own error ranks above an unready node. */
-function worstOf(pods: readonly ServedObject[], { nowS, unreadyNodes }: Now): Why | undefined {
-  const troubles = pods.flatMap((pod): readonly (PodTrouble & { readonly node?: string })[] => {
+/**
+ * The most serious pod problem. A pod's own error ranks above an unready node.
+ * @param isReplacing a terminating pod may still have the room that its successor needs
+ */
+function worstOf(
+  pods: readonly WorkloadObject[],
+  { nowS, unreadyNodes }: Now,
+  isReplacing = false,
+): Why | undefined {
+  const troubles = pods.flatMap((pod): readonly (Why & Pick<PodTrouble, 'isError' | 'forS'>)[] => {
     if (unreadyNodes.has(pod.nodeName)) return [{ ...onNode(pod.nodeName), isError: true, forS: 0 }];
     const trouble = podTrouble(pod, nowS);
-    return trouble === undefined ? [] : [trouble];
+    if (trouble === undefined) return [];
+    const graceS = isReplacing && pod.nodeName === '' ? startGraceS : trouble.graceS;
+    return [{ ...trouble, isStarting: trouble.forS < graceS }];
   });
   const [worst] = troubles.sort(
     (one, other) =>
+      Number(one.isStarting) - Number(other.isStarting) ||
       Number(other.isError) - Number(one.isError) ||
       Number(one.node !== undefined) - Number(other.node !== undefined) ||
       other.forS - one.forS,
   );
   if (worst === undefined) return undefined;
-  const { reason, node, isError, forS } = worst;
-  return { reason, ...(node === undefined ? {} : { node }), isStarting: !isError && forS < usualStartS };
+  const { reason, node, isStarting } = worst;
+  return { reason, ...(node === undefined ? {} : { node }), isStarting };
+}
+
+function hasRun({ status }: WorkloadObject): boolean {
+  const { phase, containerStatuses = [] } = status as PodStatus;
+  return (
+    phase === 'Failed' ||
+    containerStatuses.some(
+      ({ state, lastState }) => state?.running ?? state?.terminated ?? lastState?.terminated,
+    )
+  );
 }
 
 function onNode(node: string): Why & { readonly node: string } {
@@ -165,12 +230,12 @@ function onNode(node: string): Why & { readonly node: string } {
 }
 
 /** Whether a pod of a workload counts: its controller replaces one that has failed or is being deleted. */
-function isWanted({ endsAtS, status }: ServedObject): boolean {
+function isWanted({ endsAtS, status }: WorkloadObject): boolean {
   return endsAtS === undefined && status.phase !== 'Failed';
 }
 
 /** Whether a pod without a workload counts. A failed pod is ignored unless its restart policy is `Always`. */
-function shouldRun({ endsAtS, status, restartPolicy }: ServedObject): boolean {
+function shouldRun({ endsAtS, status, restartPolicy }: WorkloadObject): boolean {
   return endsAtS === undefined && (status.phase !== 'Failed' || restartPolicy === 'Always');
 }
 
@@ -188,7 +253,7 @@ function keyOf({ namespace, name, kind }: Named): string {
  * The controller of a pod. A ReplicaSet resolves to its Deployment.
  * @param workloads by `keyOf`
  */
-function ownerOf({ metadata }: ServedObject, workloads: ReadonlySet<string>): Named {
+function ownerOf({ metadata }: WorkloadObject, workloads: ReadonlySet<string>): Named {
   const { namespace, ownerReferences } = metadata;
   const owner = ownerReferences.find(({ controller }) => controller === true);
   const kind = owner?.kind ?? 'Pod';

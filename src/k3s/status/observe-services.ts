@@ -1,0 +1,178 @@
+import type { Problem } from '../../core/errors.ts';
+import type { AnyFact, FactReader } from '../../engine/fact.ts';
+import { viewOf } from '../../engine/step.ts';
+import { type DnsState, dnsState } from '../addons/dns-state.ts';
+import { type HelmChart, helmCharts } from '../charts/facts/helm-charts.ts';
+import type { K3sNode } from '../facts/nodes.ts';
+import { type PinnedVolume, pinnedVolumes } from '../facts/pinned-volumes.ts';
+import {
+  addonSetupOf,
+  type ClusterWorkloads,
+  clusterWorkloads,
+  installsCharts,
+} from '../health/facts/cluster-workloads.ts';
+import { expectedVolumes, type LostVolume, lostAmong, missingPathFacts } from '../health/lost-volumes.ts';
+import { type NotRunning, notRunningIn } from '../health/not-running.ts';
+import { firstNodeOf } from '../inventory/cluster.ts';
+import { type ManifestState, manifestStates } from '../manifests/facts/manifest-states.ts';
+import { firstServerOf } from '../node/cluster-nodes.ts';
+import type { K3sNodeView } from '../node/node.ts';
+import { nodeToReturnTo } from '../node/second-node.ts';
+import { k3sSetting } from '../node/written-settings.ts';
+import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
+import type { QueryResult } from '../operation/query-hosts.ts';
+import { podReleased } from '../workloads/error-codes.ts';
+import { type ServedAddress, servedAddresses } from './facts/served-addresses.ts';
+import type { NodeStatus } from './node-status.ts';
+
+/** Without its values, which can be secret. */
+export type ObservedChart = Pick<
+  HelmChart,
+  'name' | 'namespace' | 'targetNamespace' | 'chart' | 'version' | 'state' | 'reason' | 'owner' | 'isOverdue'
+>;
+
+/** The workloads of a cluster. */
+export interface ObservedServices {
+  readonly charts: readonly ObservedChart[];
+  readonly manifests?: readonly ManifestState[];
+  /** Workloads with pods that are not running. */
+  readonly pods: readonly NotRunning[];
+  readonly addresses: readonly ServedAddress[];
+  readonly dns?: DnsState | undefined;
+  /** The hosts that `up` returns to their first Node. */
+  readonly secondNodes?: readonly {
+    readonly host: string;
+    readonly first: string;
+    readonly second: string;
+  }[];
+  readonly lostVolumes?: readonly LostVolume[];
+  /** The patterns of `workload_exempt`. */
+  readonly exempt?: readonly string[];
+}
+
+export interface ServicesReading {
+  /** `undefined` if no API has listed them. */
+  readonly services: ObservedServices | undefined;
+  /** Why a reachable API did not list the workloads. */
+  readonly servicesError?: string;
+  readonly releasedPodWarnings?: readonly Problem[];
+}
+
+interface KnownNodes {
+  /** As the API lists them. */
+  readonly nodes: readonly K3sNode[];
+  /** Of the inventory's hosts. */
+  readonly statuses: readonly NodeStatus[];
+}
+
+/** What to ask one server for `observeServices`. */
+export function serviceFacts(loaded: LoadedCluster, host: string): readonly AnyFact<unknown>[] {
+  const server = viewNamed(loaded, host);
+  const setup = addonSetupOf(server);
+  return [
+    clusterWorkloads(server),
+    servedAddresses,
+    helmCharts,
+    manifestStates(setup.folder),
+    dnsState(setup),
+    pinnedVolumes,
+  ];
+}
+
+/**
+ * @param result of the server that was asked for `serviceFacts`
+ * @param reader asks the hosts for the directories of their volumes
+ */
+export async function observeServices(
+  loaded: LoadedCluster,
+  result: QueryResult,
+  reader: FactReader,
+  known: KnownNodes,
+): Promise<ServicesReading> {
+  const server = viewNamed(loaded, result.host);
+  const setup = addonSetupOf(server);
+  const workloads = readingOf(result, clusterWorkloads(server));
+  if ('unavailable' in workloads) return { services: undefined, servicesError: workloads.unavailable };
+  const releasedPodWarnings = releasedPodsIn(workloads);
+  const without = (servicesError: string): ServicesReading => ({
+    services: undefined,
+    servicesError,
+    releasedPodWarnings,
+  });
+  const addresses = readingOf(result, servedAddresses);
+  if ('unavailable' in addresses) return without(addresses.unavailable);
+  const charts = readingOf(result, helmCharts);
+  if ('unavailable' in charts) return without(charts.unavailable);
+  const manifests = readingOf(result, manifestStates(setup.folder));
+  if ('unavailable' in manifests) return without(manifests.unavailable);
+  const volumes = result.of(pinnedVolumes);
+  if (volumes === undefined) return without('it has not listed the volumes');
+  const nodeNames = new Map(known.statuses.map(({ host, node }) => [host, node]));
+  const expected = expectedVolumes(volumes, known.nodes, nodeNames);
+  const missing = [...missingPathFacts(expected)].map(
+    async ([host, fact]) => [host, await reader.ask(host, fact)] as const,
+  );
+  return {
+    services: {
+      manifests: manifests.manifests,
+      charts: installsCharts(server) ? charts.charts.map(withoutValues) : [],
+      pods: notRunningIn(workloads, unreadyNodes(known)),
+      addresses,
+      dns: result.of(dnsState(setup)),
+      lostVolumes: lostAmong(expected, new Map(await Promise.all(missing))),
+      secondNodes: secondNodes(loaded, known, volumes),
+      exempt: firstServerOf(server).settings.workloadExempt,
+    },
+    releasedPodWarnings,
+  };
+}
+
+function viewNamed(loaded: LoadedCluster, host: string): K3sNodeView {
+  return nodeViewOf(loaded, loaded.fleet.hosts.get(host) ?? firstNodeOf(loaded.cluster()));
+}
+
+function readingOf<Value>(
+  result: QueryResult,
+  fact: AnyFact<Value>,
+): Value | { readonly unavailable: string } {
+  return result.of(fact) ?? { unavailable: result.errorOf(fact)?.message ?? 'no answer' };
+}
+
+function secondNodes(
+  loaded: LoadedCluster,
+  { nodes, statuses }: KnownNodes,
+  volumes: readonly PinnedVolume[],
+): ObservedServices['secondNodes'] {
+  const { fleet } = loaded;
+  const byName = new Map(nodes.map((node) => [node.name, node]));
+  return statuses.flatMap(({ host, node, error }) => {
+    const [known, own] = [fleet.hosts.get(host), byName.get(node)];
+    const first =
+      known && own && error === undefined
+        ? nodeToReturnTo(viewOf(known, fleet), own, nodes, volumes)
+        : undefined;
+    const isNamed = first !== undefined && k3sSetting(viewNamed(loaded, host), 'node-name') !== undefined;
+    return first === undefined || isNamed ? [] : { host, first: first.name, second: node };
+  });
+}
+
+/** The API still shows a node as ready for 40 s after its k3s has ended. */
+function unreadyNodes({ nodes, statuses }: KnownNodes): ReadonlySet<string> {
+  return new Set([
+    ...nodes.filter(({ ready }) => !ready).map(({ name }) => name),
+    ...statuses.filter(({ ready }) => ready === false).map(({ node }) => node),
+  ]);
+}
+
+function releasedPodsIn({ objects }: ClusterWorkloads): readonly Problem[] {
+  return objects
+    .filter(({ isReleased, endsAtS }) => isReleased && endsAtS === undefined)
+    .map(({ metadata, nodeName }) =>
+      podReleased({ pod: `${metadata.namespace}/${metadata.name}`, node: nodeName }),
+    );
+}
+
+function withoutValues(found: HelmChart): ObservedChart {
+  const { name, namespace, targetNamespace, chart, version, state, reason, owner, isOverdue } = found;
+  return { name, namespace, targetNamespace, chart, version, state, reason, owner, isOverdue };
+}

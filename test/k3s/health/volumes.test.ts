@@ -1,0 +1,47 @@
+import { expect, test } from 'vitest';
+import { unreportedNode } from '../../../src/k3s/facts/nodes.ts';
+import { pinnedVolumes } from '../../../src/k3s/facts/pinned-volumes.ts';
+import { expectedVolumes, lostAmong, missingPathFacts } from '../../../src/k3s/health/lost-volumes.ts';
+import { runIn } from '../../ansible/steps/here.ts';
+import { readFrom } from '../../kubernetes/api-with.ts';
+
+const on = (...values: string[]) => ({
+  nodeAffinity: {
+    required: {
+      nodeSelectorTerms: [{ matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values }] }],
+    },
+  },
+});
+const path = '/no such/directory';
+const lost = { claim: 'shop/data', path, host: 'host-1' };
+const provisioned = { annotations: { 'pv.kubernetes.io/provisioned-by': 'rancher.io/local-path' } };
+
+test.each<[string, object, object[], object?, string?]>([
+  ['has its directory', { local: { path: import.meta.dirname } }, []],
+  ['has none', {}, [lost]],
+  ['was provisioned as a host path', { local: undefined, hostPath: { path } }, [lost], provisioned],
+  [
+    'gets its host path at the first use',
+    { local: undefined, hostPath: { path, type: 'DirectoryOrCreate' } },
+    [],
+  ],
+  ['has no node', on('gone'), [{ claim: 'shop/data', path }]],
+  ['is on a node outside of the inventory', on('other'), []],
+  ['is on several nodes', on('n1', 'other'), []],
+  ['has no claim', { claimRef: undefined }, []],
+  ['is released', {}, [], {}, 'Released'],
+])('a local volume that %s', async (_name, more, result, metadata = {}, phase = 'Bound') => {
+  const spec = {
+    claimRef: { namespace: 'shop', name: 'data', uid: 'u' },
+    local: { path },
+    ...on('n1'),
+    ...more,
+  };
+  const served = { '/api/v1/persistentvolumes': [{ metadata, spec, status: { phase } }] };
+  const volumes = (await readFrom(served, pinnedVolumes)) ?? [];
+  const expected = expectedVolumes(volumes, ['n1', 'other'].map(unreportedNode), new Map([['host-1', 'n1']]));
+  const missing = [...missingPathFacts(expected)].map(
+    ([host, fact]) => [host, fact.parse(runIn('dash', fact.sh))] as const,
+  );
+  expect(lostAmong(expected, new Map(missing))).toEqual(result);
+});
