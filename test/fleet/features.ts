@@ -55,8 +55,8 @@ export const features: Readonly<Record<string, Feature>> = {
   'day-2': {
     pages: ['day-2', 'history'],
     tests: [
-      ...inUp('day2', 'topologies', 'agents-only', 'status-and-drift', 'volumes'),
-      ...inK3s('checkout', 'history', 'removal', 'status'),
+      ...inUp('day2', 'topologies', 'agents-only', 'status-and-drift', 'volumes', 'health', 'lost-machines'),
+      ...inK3s('checkout', 'health', 'history', 'removal', 'status'),
     ],
   },
   changes: {

@@ -157,7 +157,7 @@ test.each([[[]], [['--limit', 'server-1']]])(
     expect(ofKind(events, 'run-failed').map(({ error }) => error)).toMatchObject([
       {
         code: 'CLUSTER_DATA_LOST',
-        message: expect.stringContaining('agent-1 and agent-2 are agents of a cluster'),
+        message: expect.stringContaining('the cluster that agent-1, agent-2 joined'),
         fix: expect.stringContaining('fleet snapshot restore FILE'),
       },
     ]);

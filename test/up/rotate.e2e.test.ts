@@ -270,6 +270,7 @@ describe('three servers and an agent', () => {
 
     test('up renews a certificate that expires in a week', async () => {
       await expire(['server-1'], admin, 7);
+      expect((await lab.cli.run(['status'], { expect: 1 })).stderr).toContain('error[CERTIFICATE_ENDS]');
       const before = await readFile(lab.cli.kubeconfig, 'utf8');
       const { stdout } = await lab.cli.run(['plan'], { expect: 2 });
       expect(stdout).toContain('Renew certificates and restart k3s');

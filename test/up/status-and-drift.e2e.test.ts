@@ -83,10 +83,11 @@ describe('status', () => {
     expect(stdout).not.toMatch(/^Pods/m);
   });
 
-  test('it names what does not run and what has no address; nodes alone decide about its exit code', async () => {
+  test('it names what does not run and what has no address', async () => {
     await give(['apply'], web({ disk: 'ssd' }));
     await give(['apply'], service);
-    const { stdout } = await lab.cli.run(['status'], { expect: 0 });
+    await lab.cli.run(['status', '-e', 'workload_exempt=default/web'], { expect: 0 });
+    const { stdout } = await lab.cli.run(['status'], { expect: 1 });
     expect(stdout).toMatch(/^Pods +default\/web: 0 of 2 run, it cannot be scheduled: /m);
     expect(stdout).toMatch(/^(Addresses)? +default\/web: no address yet$/m);
     const late = await lab.cli.run(['status', '--wait', '--timeout', '1s', '--output', 'json'], {

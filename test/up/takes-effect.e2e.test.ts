@@ -1,5 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { ClusterDrift } from '../../src/gitops/drift/cluster-drift.ts';
+import { configPartsFolder } from '../../src/k3s/facts/kept.ts';
+import { nodeNamePath } from '../../src/k3s/rules/paths.ts';
 import type { StatusReport } from '../../src/k3s/status/status.ts';
 import { testedReleases } from '../fleet/k3s-artifacts.ts';
 import { variant } from '../fleet/variants.ts';
@@ -42,6 +44,8 @@ describe('a server and an agent that were changed by hand', () => {
   });
 
   test('a renamed host and a reformatted config.yaml need no restart', async () => {
+    // As on a node that an earlier fleet has installed.
+    await on(lab, 'server-1', `rm ${nodeNamePath} && touch -t 197001020000 ${configPartsFolder}`);
     await on(lab, 'server-1', 'hostname nas; echo nas > /etc/hostname');
     expect(await status()).toMatchObject({
       strangers: [],
