@@ -174,7 +174,7 @@ ip netns exec router sh -ec "ip link set eth0 up; ip link set lan up; sysctl -qw
   test('three servers reach the kubelets of each other', async () => {
     await using lab = await labWith({ servers: 3, agents: 0 });
     expect(await up(lab)).not.toContain('Untested');
-    expect(await podNetwork(lab)).toMatchObject({ state: 'ok', passed: 18 });
+    expect(await podNetwork(lab)).toMatchObject({ state: 'ok', passed: 19 });
   });
 
   test('a dual stack is tested for each family', async () => {
@@ -194,7 +194,7 @@ ip address add 10.10.0.${index + 1}/24 dev eth1; ip address add fd00:10::${index
     await lab.nodes.writeInventory({ node_ip: nodeIp, n: "{{ 1 if 'server' in group_names else 2 }}" });
     expect(await up(lab)).not.toContain('Untested');
     await startPods(lab);
-    expect(await podNetwork(lab)).toMatchObject({ state: 'ok', passed: 10 });
+    expect(await podNetwork(lab)).toMatchObject({ state: 'ok', passed: 12 });
     await on(lab, 'agent-1', 'ip6tables -t raw -A PREROUTING -p udp --dport 8472 -j DROP');
     const { failures } = await podNetwork(lab, 1);
     expect(failures.filter(({ kind }) => kind === 'pods')).toMatchObject([
