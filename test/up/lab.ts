@@ -1,6 +1,8 @@
 /** Fake nodes with a fleet command line for them, and functions that read the state of the cluster as a user would. */
+
 import { chmod, mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
+import { scheduledUnit } from '../../src/k3s/snapshots/facts/snapshot-schedule.ts';
 import { type CommandResult, runCommand } from '../fleet/docker.ts';
 import { airgapFolder, defaultK3sVersion, k3sArtifacts } from '../fleet/k3s-artifacts.ts';
 import { provideProgram } from '../fleet/machine.ts';
@@ -178,14 +180,14 @@ function seenNode({ metadata, spec, status }: NodeObject): SeenNode {
   };
 }
 
-/** When each service of a node last became active, without the services of login sessions. */
+/** When each service of a node last became active, without those of login sessions, and the snapshot that is due twice a day. */
 export async function serviceStarts(lab: Lab, node: FakeNode): Promise<Readonly<Record<string, string>>> {
   const listed = await on(lab, node, `systemctl show -p Id,ActiveEnterTimestampMonotonic '*.service'`);
   return Object.fromEntries(
     listed.split('\n\n').flatMap((unit) => {
       const [, id = ''] = /^Id=(.+)$/m.exec(unit) ?? [];
       const [, entered = ''] = /^ActiveEnterTimestampMonotonic=(.+)$/m.exec(unit) ?? [];
-      return id.startsWith('user') ? [] : [[id, entered]];
+      return id.startsWith('user') || id.startsWith(scheduledUnit) ? [] : [[id, entered]];
     }),
   );
 }
