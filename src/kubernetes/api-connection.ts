@@ -1,4 +1,3 @@
-import { once } from 'node:events';
 import type { ClientHttp2Stream, IncomingHttpHeaders } from 'node:http2';
 import { buffer } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -126,11 +125,11 @@ function headersOf({ method, path, accept, contentType }: HttpRequest): Record<s
 }
 
 async function responseOf(stream: ClientHttp2Stream): Promise<HttpResponse> {
-  const responded = once(stream, 'response').catch(() => []);
-  const [[headers], body] = await Promise.all([
-    Promise.race([responded, once(stream, 'close')]),
-    buffer(stream),
-  ]);
+  let headers: IncomingHttpHeaders | undefined;
+  stream.once('response', (received) => {
+    headers = received;
+  });
+  const body = await buffer(stream);
   // A stream that is reset ends without an error.
   if (headers === undefined || stream.rstCode) throw new Error('the answer is incomplete');
   const bytes = headers['content-encoding'] === 'gzip' ? await promisify(gunzip)(body) : body;

@@ -73,6 +73,19 @@ it('half an answer is no answer', async () => {
   expect(server.asked).toHaveLength(2);
 });
 
+it('an answer that ends with its headers is an answer, and its write is not sent again', async () => {
+  const server = await apiServer(
+    (_asked, { stream }) => void stream.respond({ ':status': 409 }, { endStream: true }),
+  );
+  const failure = await sendWrite(connect(server.kubeconfig), create('/', {}));
+  expect([failure?.status, server.asked.length]).toEqual([409, 1]);
+});
+
+it('a stream that is reset is no answer', async () => {
+  const server = await apiServer((_asked, response) => void response.stream.close());
+  await expect(connect(server.kubeconfig).send(get('/'))).rejects.toThrow('the answer is incomplete');
+});
+
 it('a request that gets no answer ends at its deadline, and the connection stays', async () => {
   const server = await apiServer(({ url }) => (url.pathname === '/hangs' ? undefined : 'ok'));
   const connection = connect(server.kubeconfig);
