@@ -59,6 +59,8 @@ function stateLine(summary: ClusterSummary, palette: Palette): string {
   if (stuck.length > 0) return `${cluster} runs ${k3s} ${palette.yellow(`without ${stuck.join(', ')}`)}.`;
   if (lostClaims.length > 0)
     return `${cluster} runs ${k3s}; ${palette.yellow(`the data of ${oneLine(nameList(lostClaims))} is missing`)}.`;
+  if (summary.isUnchecked)
+    return `${cluster} runs ${k3s}; ${palette.yellow('its workloads were not checked')}: run fleet status.`;
   return `${cluster} is ${palette.green('ready')}: ${k3s}, ${count(nodes, 'node')}.`;
 }
 

@@ -27,6 +27,11 @@ it.each<[Partial<ClusterSummary>, string, string]>([
     'is ready: k3s v1.36.4+k3s1, 3 nodes.',
     `Not running: shop/db, shop/web. For the causes: fleet status\n${command}`,
   ],
+  [
+    { isUnchecked: true },
+    'runs k3s v1.36.4+k3s1; its workloads were not checked: run fleet status.',
+    command,
+  ],
   [{ ready: 2 }, 'runs k3s v1.36.4+k3s1; 2 of 3 nodes are Ready.', command],
   [
     { dns: 'off', because: 'CoreDNS is disabled' },

@@ -38,6 +38,8 @@ export type AddonsState = {
   readonly stuck?: readonly string[];
   /** The other workloads that have failed. */
   readonly notRunning?: readonly string[];
+  /** The API has not listed the workloads or the nodes, so nothing is known. */
+  readonly isUnchecked?: true;
 };
 
 /**
@@ -59,10 +61,11 @@ export const k3sAddonsStep = k3sStep<typeof args, Observed>({
     return { workloads: askStable(clusterWorkloads(node)), nodes: askStable(k3sNodes), ...askImports(host) };
   },
   plan({ workloads, nodes, imports }, args, host): Plan<Observed> {
-    if (workloads === undefined) return unchanged('the workloads are not checked here');
-    if ('unavailable' in workloads) return unchanged(`the API does not answer: ${workloads.unavailable}`);
-    const listed = nodes !== undefined && 'nodes' in nodes ? nodes.nodes : [];
-    const unready = new Set(listed.flatMap(({ name, ready }) => (ready ? [] : name)));
+    if (workloads === undefined || nodes === undefined)
+      return unchanged('the workloads are not checked here');
+    if ('unavailable' in workloads) return unchecked(workloads.unavailable);
+    if ('unavailable' in nodes) return unchecked(nodes.unavailable);
+    const unready = new Set(nodes.nodes.flatMap(({ name, ready }) => (ready ? [] : name)));
     const isImporting = [...(imports?.values() ?? [])].some(delaysPods);
     const all = notRunningIn(workloads, unready).filter(isListed);
     const failed = all.filter((one) => !one.isStarting && !(isImporting && addonOf(one) !== undefined));
@@ -84,6 +87,11 @@ export const k3sAddonsStep = k3sStep<typeof args, Observed>({
     return { ...unchangedBut('some k3s add-ons are not running', warning), result };
   },
 });
+
+function unchecked(reason: string): Plan<Observed> {
+  const result: AddonsState = { isUnchecked: true };
+  return unchanged(`the API does not answer: ${reason}`, result);
+}
 
 /** The name of the add-on that a workload belongs to. */
 function addonOf({ namespace, name }: NotRunning): string | undefined {

@@ -28,6 +28,8 @@ interface Observed {
 export type VolumesState = {
   /** The claims without their data, as `namespace/name`. */
   readonly lostClaims?: readonly string[];
+  /** The API has not listed the volumes or the nodes, so nothing is known. */
+  readonly isUnchecked?: true;
 };
 
 /** Runs on one server of the cluster: `run_once`. It never fails, because the run may be the repair. */
@@ -57,6 +59,9 @@ export const k3sVolumesStep = k3sStep<typeof args, Observed>({
     return { missing: { ...missing, isContext: true, isStable: true } } as Queries<Observed>;
   },
   plan(observed, _args, host) {
+    const { nodes } = observed;
+    if (nodes !== undefined && ('unavailable' in nodes || observed.volumes === undefined))
+      return unchanged('the API has not listed the volumes', { isUnchecked: true } satisfies VolumesState);
     const volumes = lostAmong(expectedIn(observed, host), observed.missing ?? new Map());
     if (volumes.length === 0) return unchanged('no local volume has lost its data');
     const result: VolumesState = { lostClaims: volumes.map(({ claim }) => claim) };

@@ -51,6 +51,7 @@ export async function applyUntilUsable(
     (play): CompiledPlay => ({ ...play, onResult: (step, result) => results.set(step, result) }),
   );
   const stateNow = (): ClusterState | undefined => results.get(k3sDnsStep) as ClusterState | undefined;
+  const volumesNow = (): VolumesState => (results.get(k3sVolumesStep) ?? {}) as VolumesState;
   const mustWait = (outcome: RunOutcome): boolean =>
     succeeded(outcome) && (stateNow()?.dns === 'pending' || run.waves?.needsFinish === true);
   const verify =
@@ -76,9 +77,15 @@ export async function applyUntilUsable(
   if (dryRun) return outcome;
   if (mustWait(outcome)) {
     const waves = run.waves?.needsFinish === true ? run.waves : undefined;
-    const observing =
-      waves === undefined ? [] : plays.filter(({ strategy }) => strategy === 'rolling').map(withOnlyWaits);
-    const waiting = [...observing, ...plays.filter((play) => stepsOf(play).includes(k3sDnsStep))];
+    const rolling = waves === undefined ? [] : plays.filter(({ strategy }) => strategy === 'rolling');
+    const playsWith = (step: AnyStep) => plays.filter((play) => stepsOf(play).includes(step));
+    const unchecked = volumesNow().isUnchecked ? playsWith(k3sVolumesStep) : [];
+    const waiting = [
+      // Nothing was approved, so these keep only the steps that wait for a node or check it.
+      ...rolling.map((play) => withOnly(play, ({ readsOnly }) => readsOnly === true)),
+      ...playsWith(k3sDnsStep),
+      ...unchecked.map((play) => withOnly(play, (step) => step === k3sVolumesStep)),
+    ];
     outcome = {
       ...(await wait({ ...run, plays: waiting, waves, afterwards: verify })),
       plan: outcome.plan,
@@ -90,13 +97,14 @@ export async function applyUntilUsable(
   if (!succeeded(outcome) || state === undefined) return { ...outcome, ...merged };
   if (kubeconfig !== undefined && !isServerOutIn(results.get(k3sKubeconfigStep)))
     await warnWithoutApiAccess(run, context);
-  const { starting, stuck, notRunning } = (results.get(k3sAddonsStep) ?? {}) as AddonsState;
-  const { lostClaims } = (results.get(k3sVolumesStep) ?? {}) as VolumesState;
+  const addons = (results.get(k3sAddonsStep) ?? {}) as AddonsState;
+  const { starting, stuck, notRunning } = addons;
+  const { lostClaims, isUnchecked = addons.isUnchecked } = volumesNow();
   const name = await run.shownName();
   return {
     ...outcome,
     ...merged,
-    cluster: { ...state, starting, stuck, notRunning, lostClaims, name, ...merged },
+    cluster: { ...state, starting, stuck, notRunning, lostClaims, isUnchecked, name, ...merged },
   };
 }
 
@@ -113,10 +121,9 @@ async function warnWithoutApiAccess(
   if (failure !== undefined) warn(context, apiNotReached(failure));
 }
 
-/** Nothing was approved, so the play keeps only the steps that wait for a node or check it. */
-function withOnlyWaits(play: CompiledPlay): CompiledPlay {
+function withOnly(play: CompiledPlay, keeps: (step: AnyStep) => boolean): CompiledPlay {
   return {
     ...play,
-    tasks: allEntries(play.tasks).filter((entry) => entry.kind === 'task' && entry.step.readsOnly),
+    tasks: allEntries(play.tasks).filter((entry) => entry.kind === 'task' && keeps(entry.step)),
   };
 }

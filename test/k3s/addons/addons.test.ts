@@ -63,6 +63,17 @@ describe("k3s' own add-ons", () => {
     expect(decision).not.toHaveProperty('warning');
   });
 
+  it.each(['workloads', 'nodes'])('are unchecked if the API does not list the %s', async (what) => {
+    const observed = {
+      workloads: { nowS, objects: [] },
+      nodes: { nodes: [] },
+      [what]: { unavailable: '503' },
+    };
+    expect(decided(k3sAddonsStep, observed, (await nodesOf({}))('s1'), {})).toMatchObject({
+      result: { isUnchecked: true },
+    });
+  });
+
   it('are still starting while any node imports an archive', async () => {
     const host = (await nodesOf({ agents: ['a1'], vars: { airgap_dir: '/srv' } }))('s1');
     const workloads = { nowS, objects: fails('coredns') };

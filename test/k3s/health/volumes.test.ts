@@ -2,8 +2,10 @@ import { expect, test } from 'vitest';
 import { unreportedNode } from '../../../src/k3s/facts/nodes.ts';
 import { pinnedVolumes } from '../../../src/k3s/facts/pinned-volumes.ts';
 import { expectedVolumes, lostAmong, missingPathFacts } from '../../../src/k3s/health/lost-volumes.ts';
+import { k3sVolumesStep } from '../../../src/k3s/health/volumes.ts';
 import { runIn } from '../../ansible/steps/here.ts';
 import { readFrom } from '../../kubernetes/api-with.ts';
+import { decided, nodesOf } from '../rules/inventory-of.ts';
 
 const on = (...values: string[]) => ({
   nodeAffinity: {
@@ -44,4 +46,13 @@ test.each<[string, object, object[], object?, string?]>([
     ([host, fact]) => [host, fact.parse(runIn('dash', fact.sh))] as const,
   );
   expect(lostAmong(expected, new Map(missing))).toEqual(result);
+});
+
+test.each([
+  ['lists none', { volumes: [], nodes: { nodes: [] } }, undefined],
+  ['does not list them', { volumes: undefined, nodes: { nodes: [] } }, { isUnchecked: true }],
+  ['does not list the nodes', { volumes: [], nodes: { unavailable: '503' } }, { isUnchecked: true }],
+])('the check of the volumes, if the API %s', async (_name, observed, result) => {
+  const plan = decided(k3sVolumesStep, { ...observed, identities: new Map() }, (await nodesOf({}))('s1'), {});
+  expect('result' in plan ? plan.result : undefined).toEqual(result);
 });

@@ -1,6 +1,9 @@
 import { expect, it, vi } from 'vitest';
+import type { AnyStep } from '../../../src/engine/step.ts';
+import { stepsOf } from '../../../src/engine/tasks/entries.ts';
 import { k3sAddonsStep } from '../../../src/k3s/addons/addons.ts';
 import { k3sDnsStep } from '../../../src/k3s/addons/dns.ts';
+import { k3sVolumesStep } from '../../../src/k3s/health/volumes.ts';
 import { k3sKubeconfigStep } from '../../../src/k3s/kubeconfig/kubeconfig.ts';
 import type { ClusterRun } from '../../../src/k3s/operation/cluster-run.ts';
 import type { PreparedRun, RunOutcome } from '../../../src/k3s/operation/run.ts';
@@ -13,7 +16,7 @@ const run = {
   firstNode: (await nodesOf({ servers: ['s1'] }))('s1'),
   open: { hasJumpHost: async () => true },
   plays: [
-    { name: 'Nodes', tasks: [] },
+    { name: 'Nodes', tasks: [k3sKubeconfigStep, k3sVolumesStep].map((step) => ({ kind: 'task', step })) },
     { name: 'Cluster DNS', tasks: [{ kind: 'task', step: k3sDnsStep }] },
   ],
 } as unknown as ClusterRun;
@@ -56,3 +59,24 @@ it.each([
     expect([outcome.status, outcome.cluster?.dns]).toEqual([status, shown]);
   },
 );
+
+const unchecking = (step: AnyStep, dns: string) => async (prepared: PreparedRun) => {
+  const outcome = await finding(dns)(prepared);
+  prepared.plays[0]?.onResult?.(step, { isUnchecked: true });
+  return outcome;
+};
+
+it.each([k3sAddonsStep, k3sVolumesStep])('the summary says that $name has seen nothing', async (step) => {
+  const { cluster } = await applyUntilUsable(run, {}, context, unchecking(step, 'running'));
+  expect(cluster?.isUnchecked).toBe(true);
+});
+
+it('the volumes that the plan could not list are checked after the wait for DNS', async () => {
+  const wait = (waiting: PreparedRun) => {
+    expect(waiting.plays.map(stepsOf)).toEqual([[k3sDnsStep], [k3sVolumesStep]]);
+    waiting.plays[1]?.onResult?.(k3sVolumesStep, { lostClaims: ['shop/data'] });
+    return finding('running')(waiting);
+  };
+  const { cluster } = await applyUntilUsable(run, {}, context, unchecking(k3sVolumesStep, 'pending'), wait);
+  expect(cluster).toMatchObject({ lostClaims: ['shop/data'], isUnchecked: undefined });
+});
