@@ -84,10 +84,12 @@ END`);
     await on(
       lab,
       'server-1',
-      'mkdir -p /run/flannel; echo FLANNEL_SUBNET=10.42.2.1/24 > /run/flannel/subnet.env',
+      `mkdir -p /run/flannel; echo FLANNEL_SUBNET=10.42.2.1/24 > /run/flannel/subnet.env
+ip link add cni0 up type bridge; ip address add 10.42.0.1/24 dev cni0; ip route replace 10.42.0.0/24 dev eth0`,
     );
     await fleet('up --yes --prune');
     await on(lab, 'server-1', '! grep 10.42.2. /run/flannel/subnet.env');
+    expect(await on(lab, 'server-1', 'ip route get 10.42.0.5; ip link delete cni0')).toContain('dev cni0');
     expect(await nodeNames()).toBe('agent-1 server-1');
     await fleet('plan');
   });

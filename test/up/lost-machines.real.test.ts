@@ -9,7 +9,7 @@ import { patiently, screenOf, storage, untilOrdersAreServed, writeOrders, writeS
 
 describe.skipIf(realReleases() === undefined).each([
   ['SQLite', ''],
-  ['etcd', 'cluster-init: true'],
+  ['etcd and host-gw', 'cluster-init: true\nflannel-backend: host-gw'],
 ])('the only server, with %s', (_datastore, config) => {
   let lab: Lab;
 
@@ -27,6 +27,7 @@ describe.skipIf(realReleases() === undefined).each([
       lab,
       'server-1',
       `k3s-uninstall.sh > /dev/null 2>&1; rm -rf /usr/local/lib/fleet /etc/rancher /var/lib/rancher/*
+ip route flush root 10.42.0.0/16
 hostname ${name}; tr -d - < /proc/sys/kernel/random/uuid > /etc/machine-id`,
     );
 
@@ -50,9 +51,21 @@ hostname ${name}; tr -d - < /proc/sys/kernel/random/uuid > /etc/machine-id`,
     expect(await nodeNames()).toBe('agent-1 server-1');
   });
 
-  test('returns to its Node if its name was not pinned', async () => {
+  test.each([
+    ['a boot', () => bootAs('server-1', 'nas')],
+    // No pod starts on the second Node, so the bridge keeps the address of the first.
+    [
+      'a restart of k3s',
+      () =>
+        on(
+          lab,
+          'server-1',
+          'k3s kubectl label nodes --all svccontroller.k3s.cattle.io/enablelb=true && systemctl restart k3s',
+        ),
+    ],
+  ])('returns to its Node after %s, if its name was not pinned', async (_how, start) => {
     await on(lab, 'server-1', `rm ${nodeNamePath}`);
-    await bootAs('server-1', 'nas');
+    await start();
     await expect.poll(nodeNames, patiently).toBe('agent-1 nas server-1');
     await on(lab, 'server-1', 'k3s kubectl wait node/server-1 --for=condition=Ready=unknown --timeout=120s');
     const screen = await fleet('status', 1);

@@ -54,6 +54,8 @@ export interface K3sNode {
   readonly drainedFor: string | undefined;
   readonly controlPlane: boolean;
   readonly addresses: readonly string[];
+  /** The IPv4 subnet of its pods, if Kubernetes has assigned one. */
+  readonly podCidr?: string;
   /** The machine ID and the firmware's UUID, if the kubelet has reported them. */
   readonly machine?: string;
   /** `undefined` for a node that does not exist yet in a plan. */
@@ -119,7 +121,11 @@ export const etcdLabel = 'node-role.kubernetes.io/etcd';
 
 /** The fields of a Node that fleet reads. */
 export type NodeObject = ApiObject<
-  { readonly unschedulable?: boolean; readonly taints?: readonly Partial<Taint>[] },
+  {
+    readonly unschedulable?: boolean;
+    readonly taints?: readonly Partial<Taint>[];
+    readonly podCIDRs?: readonly string[];
+  },
   {
     readonly conditions?: readonly Condition[];
     readonly addresses?: readonly { readonly type?: string; readonly address?: string }[];
@@ -190,6 +196,7 @@ function nodeOf({ metadata, spec = {}, status = {} }: NodeObject): K3sNode {
   const mayVote = controlPlane || labels[etcdLabel] === 'true';
   const vote = conditionOf(conditions, 'EtcdIsVoter');
   const voter = mayVote || vote?.status !== 'True' ? vote : undefined;
+  const podCidr = spec.podCIDRs?.find((cidr) => !cidr.includes(':'));
   const args = parseJson<unknown>(annotations['k3s.io/node-args'], undefined);
   const omitsVoters = voter === undefined && cannotReportVoters(version, labels);
   // A server without a local API server proxies requests to the others, so its response proves nothing about its etcd
@@ -215,6 +222,7 @@ function nodeOf({ metadata, spec = {}, status = {} }: NodeObject): K3sNode {
     drainedFor: annotations[drainAnnotation] || undefined,
     controlPlane,
     addresses: (status.addresses ?? []).flatMap(({ address }) => address ?? []),
+    ...(podCidr === undefined ? {} : { podCidr }),
     ...(status.nodeInfo?.machineID
       ? { machine: `${status.nodeInfo.machineID} ${status.nodeInfo.systemUUID}` }
       : {}),

@@ -16,6 +16,7 @@ import { deleteNode, sameNode } from './node-removal.ts';
 import { nodeStep } from './node-step.ts';
 import { type ObservedNodes, ownNode } from './own-node.ts';
 import { askInstallation, askNodes, askService } from './queries.ts';
+import { usesCustomCni } from './readiness.ts';
 import { followsHostName, type NameFacts, pinNodeName } from './registered-name.ts';
 import { createdAtS, mayHaveVolumes, nodeToReturnTo, otherNodesOf } from './second-node.ts';
 
@@ -116,7 +117,9 @@ export const k3sNodeNameStep = nodeStep<Observed>({
     const pins = observed.hostName.pinned !== name && followsHostName(node, observed);
     const [first, ...rest] = [
       ...(pins ? [pinNodeName(name)] : []),
-      ...(found === undefined ? [] : later.flatMap((one) => deleteSecondNode(one, found))),
+      ...(found === undefined || later.length === 0
+        ? []
+        : [...routeToOwnPods(found.own, node), ...later.flatMap((one) => deleteSecondNode(one, found))]),
     ];
     if (first === undefined) return unchanged(`the node name ${name} does not follow the host name`);
     const because = pins
@@ -134,6 +137,17 @@ export const k3sNodeNameStep = nodeStep<Observed>({
     });
   },
 });
+
+/**
+ * As the second Node, flannel took the first for a peer, and replaced the route to its pods. The bridge keeps its address, so nothing
+ * adds the route again. IPv6 routes do not replace each other: their metrics differ. Source: pkg/backend of flannel.
+ */
+function routeToOwnPods({ podCidr }: K3sNode, node: K3sNodeView): readonly Action[] {
+  if (podCidr === undefined || usesCustomCni(node)) return [];
+  // A host may lack the bridge, and `ip` too.
+  const script = sh`ip route replace ${podCidr} dev cni0 2> /dev/null || ip route flush exact ${podCidr} || :`;
+  return [{ kind: 'run', what: `route ${podCidr} to the pods of this host`, danger: 'none', script }];
+}
 
 /**
  * The two Nodes share an etcd member and a tunnel endpoint. k3s would remove the member with any Node that has its label, and flannel on

@@ -351,7 +351,7 @@ func (k *kubelet) register() error {
 	var node obj
 	err := k.call("GET", path, "", nil, &node)
 	if isCode(err, 404) {
-		spec := obj{"podCIDR": "10.42.0.0/24", "providerID": "k3s://" + k.node}
+		spec := obj{"podCIDR": "10.42.0.0/24", "podCIDRs": []any{"10.42.0.0/24"}, "providerID": "k3s://" + k.node}
 		taints := []any{}
 		for _, t := range k.opt.list("node-taint") {
 			taint, err := parseTaint(t)
