@@ -54,6 +54,20 @@ describe.skipIf(realReleases() === undefined)('the health of a real k3s', () => 
       expect(await fleet('up --yes')).not.toContain('is ready');
     });
 
+    test.each([
+      ['is deleted', 'delete service kube-dns', /its Service was deleted; .* run fleet restart/],
+      [
+        'selects other pods',
+        `patch service kube-dns -p '{"spec": {"selector": {"k8s-app": "other"}}}'`,
+        /does not select the pods of CoreDNS/,
+      ],
+    ])('the Service of cluster DNS %s', async (_name, command, cause) => {
+      await system(command);
+      afterwards(() => fleet('restart --yes --limit server-1'));
+      await untilStatusFails(cause);
+      expect(await fleet('up --yes')).toContain('without cluster DNS');
+    });
+
     test.each(['coredns', 'traefik'])('%s crashes', async (addon) => {
       const patch =
         '[{"op": "add", "path": "/spec/template/spec/containers/0/args/0", "value": "--no-such-flag"}]';

@@ -1,6 +1,6 @@
 import type { ApiFact, AskOnHost } from '../../engine/fact.ts';
 import { ApiFailure } from '../../kubernetes/api-failure.ts';
-import { type ApiObject, apiPath } from '../../kubernetes/api-object.ts';
+import { type ApiObject, apiPath, type StringMap } from '../../kubernetes/api-object.ts';
 import type { Api } from '../../kubernetes/api-reader.ts';
 import { noKubeconfig } from '../../kubernetes/relay-script.ts';
 import {
@@ -12,8 +12,9 @@ import {
 import { listWorkloadObjects } from '../health/facts/workload-objects.ts';
 import { type NotRunning, notRunningIn } from '../health/not-running.ts';
 import { dnsEndpoints } from '../network/probe/facts/excuses.ts';
+import { selects } from '../rules/selectors.ts';
 
-/** The CoreDNS that k3s deploys. `off`: the user has turned it off. `pending`: it should run, and does not. */
+/** The CoreDNS that k3s deploys. `off`: the user has turned it off, or taken it out of its Service. `pending`: it should run, and does not. */
 export type DnsState =
   | { readonly kind: 'running' }
   | {
@@ -24,17 +25,49 @@ export type DnsState =
       readonly nodes?: readonly string[];
     };
 
+const running: DnsState = { kind: 'running' };
+
 export const dnsDisabled = { kind: 'off', because: 'CoreDNS is disabled' } as const satisfies DnsState;
 
-type Deployment = ApiObject<{ readonly replicas?: number }, { readonly availableReplicas?: number }>;
+type Deployment = ApiObject<
+  { readonly replicas?: number; readonly template?: { readonly metadata?: { readonly labels?: StringMap } } },
+  { readonly availableReplicas?: number }
+>;
+
+type Service = ApiObject<{ readonly selector?: StringMap }>;
+
+interface CoreDns {
+  readonly desired: number;
+  readonly available: number;
+  /** Of its pods. */
+  readonly labels: StringMap;
+}
+
+const servicePath = apiPath('v1', 'services', { namespace: addonNamespace, name: 'kube-dns' });
 
 const coreDnsPath = apiPath('apps/v1', 'deployments', {
   namespace: addonNamespace,
   fieldSelector: 'metadata.name=coredns',
 });
 
-function replicasOf({ spec, status }: Deployment): { desired: number; available: number } {
-  return { desired: spec?.replicas ?? 1, available: status?.availableReplicas ?? 0 };
+function coreDnsOf({ spec, status }: Deployment): CoreDns {
+  const labels = spec?.template?.metadata?.labels ?? {};
+  return { desired: spec?.replicas ?? 1, available: status?.availableReplicas ?? 0, labels };
+}
+
+/** Why the Service will never lead to a pod of CoreDNS. */
+function disconnection(
+  { desired, available, labels }: CoreDns,
+  service: Service | undefined,
+): string | undefined {
+  if (desired === 0) return 'CoreDNS is scaled to 0';
+  // k3s creates the Service after the Deployment.
+  if (available === 0) return undefined;
+  if (service === undefined) return 'its Service was deleted; to create it again, run fleet restart';
+  const matchLabels = service.spec?.selector;
+  return matchLabels !== undefined && selects({ matchLabels }, labels)
+    ? undefined
+    : 'the Service kube-system/kube-dns does not select the pods of CoreDNS';
 }
 
 export function dnsState(setup: AddonSetup): ApiFact<DnsState> {
@@ -47,20 +80,25 @@ export function dnsState(setup: AddonSetup): ApiFact<DnsState> {
 }
 
 async function readState(api: Api, setup: AddonSetup, onHost: AskOnHost): Promise<DnsState> {
-  const found = await api.list({ path: coreDnsPath, pick: replicasOf }).catch((error: unknown) => {
+  const reading = Promise.all([
+    api.list({ path: coreDnsPath, pick: coreDnsOf }),
+    api.get<Service>(servicePath),
+  ]);
+  const found = await reading.catch((error: unknown) => {
     // The disk tells without the API whether CoreDNS is disabled, but only after the first start.
     if (error instanceof ApiFailure && error.relay?.code !== noKubeconfig) return error;
     throw error;
   });
-  if (!(found instanceof ApiFailure) && found.some(({ available }) => available > 0))
-    return { kind: 'running' };
-  if (!(await enabledAddons(setup, onHost)).includes('coredns')) return dnsDisabled;
+  const [[coreDns], service] = found instanceof ApiFailure ? [[]] : found;
+  const runs = coreDns !== undefined && coreDns.available > 0;
+  const because = coreDns && disconnection(coreDns, service);
+  if (runs && because === undefined) return running;
+  // The user's own CoreDNS may have any Service.
+  if (!(await enabledAddons(setup, onHost)).includes('coredns')) return runs ? running : dnsDisabled;
   if (found instanceof ApiFailure) throw found;
   // Other pods may serve the Service instead.
-  if (found[0]?.desired === 0)
-    return (await dnsEndpoints(api)).length > 0
-      ? { kind: 'running' }
-      : { kind: 'off', because: 'CoreDNS is scaled to 0', hasFailed: true };
+  if (because !== undefined)
+    return (await dnsEndpoints(api)).length > 0 ? running : { kind: 'off', because, hasFailed: true };
   const objects = await listWorkloadObjects(api, addonNamespace);
   const workloads = {
     nowS: api.nowS(),

@@ -107,9 +107,12 @@ describe('cluster DNS', () => {
     });
   });
 
+  const template = { metadata: { labels: { 'k8s-app': 'kube-dns', tier: 'dns' } } };
   const coreDns = (replicas: number, status = {}) => [
-    { metadata: { namespace: 'kube-system', name: 'coredns' }, spec: { replicas }, status },
+    { metadata: { namespace: 'kube-system', name: 'coredns' }, spec: { replicas, template }, status },
   ];
+  const available = coreDns(2, { availableReplicas: 1 });
+  const selecting = (app: string) => ({ spec: { selector: { 'k8s-app': app } } });
   const refused = { conditions: [{ type: 'ReplicaFailure', status: 'True', message: 'exceeded quota' }] };
   const events = [
     {
@@ -121,10 +124,10 @@ describe('cluster DNS', () => {
   const down = (code: number): Served =>
     workloads({ deployments: new ApiFailure('down', { relay: { code, stdout: '', stderr: '' } }) });
 
-  it('that runs costs one request', async () => {
-    const api = apiWith(workloads({ deployments: coreDns(2, { availableReplicas: 1 }) }));
+  it('that runs costs two requests', async () => {
+    const api = apiWith(workloads({ deployments: available, service: selecting('kube-dns') }));
     expect(await readFrom(api, fact)).toEqual({ kind: 'running' });
-    expect(api.asked).toHaveLength(1);
+    expect(api.asked).toHaveLength(2);
   });
 
   it.each<[Partial<DnsState>, Served]>([
@@ -133,6 +136,26 @@ describe('cluster DNS', () => {
     [
       { kind: 'off', because: 'CoreDNS is scaled to 0', hasFailed: true },
       workloads({ deployments: coreDns(0) }),
+    ],
+    [
+      {
+        kind: 'off',
+        because: 'its Service was deleted; to create it again, run fleet restart',
+        hasFailed: true,
+      },
+      workloads({ deployments: available }),
+    ],
+    [
+      {
+        kind: 'off',
+        because: 'the Service kube-system/kube-dns does not select the pods of CoreDNS',
+        hasFailed: true,
+      },
+      workloads({ deployments: available, service: selecting('other') }),
+    ],
+    [
+      { kind: 'running' },
+      workloads({ deployments: available, service: selecting('other'), slices: [{ endpoints: [{}] }] }),
     ],
     [{ kind: 'running' }, workloads({ deployments: coreDns(0), slices: [{ endpoints: [{}] }] })],
     [
@@ -149,6 +172,10 @@ describe('cluster DNS', () => {
     ],
   ])('is read as %j', async (state, served) => {
     expect(await readFrom(served, fact, () => ({ stdout: 'coredns.yaml' }))).toMatchObject(state);
+  });
+
+  it("of the user's own needs no Service of k3s", async () => {
+    expect(await readFrom(workloads({ deployments: available }), fact)).toEqual({ kind: 'running' });
   });
 
   it('is off without its manifest, unless k3s has never started', async () => {

@@ -1,14 +1,15 @@
 import type { Served } from '../../kubernetes/api-with.ts';
 
-type Lists = Partial<Record<'deployments' | 'pods' | 'events' | 'slices', unknown>>;
+type Lists = Partial<Record<'deployments' | 'pods' | 'events' | 'slices' | 'service', unknown>>;
 
 /** The API of a cluster with these objects in kube-system. */
-export function workloads({ deployments = [], pods = [], events = [], slices = [] }: Lists): Served {
+export function workloads({ deployments = [], pods = [], events = [], slices = [], service }: Lists): Served {
   return {
     '/apis/apps/v1/namespaces/kube-system/deployments': deployments,
     '/apis/apps/v1/namespaces/kube-system/statefulsets': [],
     '/apis/apps/v1/namespaces/kube-system/daemonsets': [],
     '/apis/discovery.k8s.io/v1/namespaces/kube-system/endpointslices': slices,
+    '/api/v1/namespaces/kube-system/services/kube-dns': service,
     '/api/v1/namespaces/kube-system/pods': pods,
     '/api/v1/namespaces/kube-system/events': events,
   };
