@@ -21,6 +21,11 @@ describe.skipIf(realReleases() === undefined)('the health of a real k3s', () => 
     expect(await fleet('status', 1)).toMatch(cause);
   }
 
+  async function cutPower(nodes = lab.nodes.nodes): Promise<void> {
+    await Promise.all(nodes.map((node) => lab.nodes.kill(node)));
+    await Promise.all(nodes.map((node) => lab.nodes.start(node)));
+  }
+
   beforeAll(async () => {
     lab = await startLab({ servers: 1, agents: 1 });
     await lab.nodes.writeInventory({ extra_manifests: [await writeShop(lab, 'agent-1')] });
@@ -184,13 +189,30 @@ END`,
     });
 
     test('a power cut is not blamed on a firewall', async () => {
-      await Promise.all(lab.nodes.nodes.map((node) => lab.nodes.kill(node)));
-      await Promise.all(lab.nodes.nodes.map((node) => lab.nodes.start(node)));
+      await cutPower();
       for (let isOver = false; !isOver; ) {
         const { code, stderr } = await lab.cli.run(['status']);
         expect(stderr).not.toContain('POD_NETWORK_BROKEN');
         isOver = code === 0 && !stderr.includes('still starting');
       }
+    });
+
+    // The API shows the old pod of CoreDNS for some seconds. The agent stays on, because it would delay the run beyond them.
+    test('after a power cut, up ends only when a slow CoreDNS answers', async () => {
+      const spec = {
+        nodeName: 'server-1',
+        initContainers: [{ name: 'slow', image: busybox, command: ['sleep', '25'] }],
+      };
+      const patch = (spec: object) =>
+        system(`patch deployment/coredns -p '${JSON.stringify({ spec: { template: { spec } } })}'`);
+      await patch(spec);
+      afterwards(() => patch({ nodeName: null, initContainers: null }));
+      await system('rollout status deployment/coredns --timeout=300s');
+      await cutPower(lab.nodes.servers);
+      expect(await fleet('up --yes')).toContain('is ready');
+      const query = 'nslookup -type=a -timeout=1 kubernetes.default.svc.cluster.local 10.43.0.10';
+      const answer = await on(lab, 'server-1', `/var/lib/rancher/k3s/data/current/bin/${query} || :`);
+      expect(answer).toMatch(/10\.43\.0\.1$/m);
     });
 
     test('a Node outside of the inventory is down, and holds Traefik', async () => {

@@ -21,7 +21,8 @@ export const noNodeForCoreDns = addonsNotRunning.variant({
 });
 
 export const dnsNotReady = declareError('DNS_NOT_READY', {
-  explanation: 'CoreDNS had no available pod within node_ready_timeout, so pods cannot resolve names.',
+  explanation:
+    'CoreDNS had no available pod within node_ready_timeout, or lost it before the run ended, so pods cannot resolve names.',
   message: ({ reason }: { reason: string }) => `k3s runs, but CoreDNS does not: ${reason}`,
   fix: 'For the cause, run on a server: sudo k3s kubectl describe pods -n kube-system -l k8s-app=kube-dns. Then run the same command again; to wait longer, raise node_ready_timeout.',
   example: { reason: 'it exits with code 1 (3 restarts)' },

@@ -43,6 +43,7 @@ export function untestedLine(reason: string): string {
 /**
  * Tests the pod network at the end of an operation.
  * @param hasChanged whether nodes may have just started
+ * @returns what has not started in time
  * @throws FleetError POD_NETWORK_BROKEN, if that is an `error`
  */
 export async function verifyPodNetwork(
@@ -50,8 +51,8 @@ export async function verifyPodNetwork(
   reader: FactReader,
   { severity, hasChanged }: { readonly severity: 'error' | 'warning'; readonly hasChanged: boolean },
   context: OperationContext,
-): Promise<void> {
-  if (request === undefined) return;
+): Promise<string | undefined> {
+  if (request === undefined) return undefined;
   const { signal } = context;
   const patienceMs = hasChanged ? startPatienceMs : 0;
   const onWait = (reason: string, forMs: number): void =>
@@ -60,7 +61,8 @@ export async function verifyPodNetwork(
     testPodNetwork(reader, { ...request, patienceMs, awaitsStart: true, signal, onWait }),
   );
   if (result?.untested !== undefined) note(context, untestedLine(result.untested));
-  if (result === undefined || result.failures.length === 0) return;
+  if (result === undefined || result.failures.length === 0) return result?.starting;
   if (severity === 'error') throw new FleetError(podNetworkBroken(result));
   warn(context, podNetworkBroken(result));
+  return undefined;
 }

@@ -1,9 +1,10 @@
 import type { CompiledPlay } from '../../ansible/playbook/compile-play.ts';
-import type { FleetError } from '../../core/errors.ts';
+import { FleetError } from '../../core/errors.ts';
 import type { AnyStep } from '../../engine/step.ts';
 import { allEntries, stepsOf } from '../../engine/tasks/entries.ts';
 import { type AddonsState, k3sAddonsStep } from '../addons/addons.ts';
 import { type ClusterState, k3sDnsStep } from '../addons/dns.ts';
+import { dnsNotReady } from '../addons/error-codes.ts';
 import { k3sVolumesStep, type VolumesState } from '../health/volumes.ts';
 import { apiNotReached } from '../host/error-codes.ts';
 import type { KubeconfigOutcome } from '../kubeconfig/fetch-kubeconfig.ts';
@@ -37,7 +38,7 @@ export interface UpOutcome extends KubeconfigOutcome {
  * for the workloads of an earlier run then follow alone. The test of the pod network comes last, unless the run has its own `afterwards`.
  * @param apply plans the run, has it approved, and applies it
  * @param wait applies a run that changes nothing
- * @throws FleetError POD_NETWORK_BROKEN
+ * @throws FleetError POD_NETWORK_BROKEN, DNS_NOT_READY
  */
 export async function applyUntilUsable(
   run: ClusterRun,
@@ -60,12 +61,14 @@ export async function applyUntilUsable(
       const isReady = succeeded(outcome) && stateNow() !== undefined;
       if (!isReady && !outcome.errors.some(mayFollowFromPodNetwork)) return;
       const severity = isReady ? 'error' : 'warning';
-      await verifyPodNetwork(
-        run.podNetwork,
+      const awaitsDns = isReady && stateNow()?.dns === 'running';
+      const late = await verifyPodNetwork(
+        run.podNetwork && { ...run.podNetwork, awaitsDns },
         reader,
         { severity, hasChanged: outcome.status === 'changed' },
         context,
       );
+      if (awaitsDns && late !== undefined) throw new FleetError(dnsNotReady({ reason: late }));
     });
   let outcome = await apply({
     ...run,

@@ -45,6 +45,8 @@ export interface TestRequest {
   readonly patienceMs?: number;
   /** Repeats the paths of a cluster that is still starting, for up to `startMinutes`. */
   readonly awaitsStart?: boolean;
+  /** CoreDNS was seen to run. After a power cut that is old news, so DNS without a ready pod counts as starting. */
+  readonly awaitsDns?: boolean;
   /** Only finds out which paths work, in one round. */
   readonly isBaseline?: boolean;
   /** Called once, if lost paths are repeated. `forMs` is not scaled. */
@@ -304,7 +306,17 @@ class PodNetworkTest {
         [host, await this.reader.askAgain(host, proxyRules(this.#dataFolderOf(host), addresses))] as const,
     );
     const rules = new Map(await Promise.all(reading));
-    const evidence = { before, after, passed: this.#passed, excuses: found, downNodes, hasDownServer, rules };
+    const { awaitsDns } = this.request;
+    const evidence = {
+      before,
+      after,
+      passed: this.#passed,
+      excuses: found,
+      downNodes,
+      hasDownServer,
+      awaitsDns,
+      rules,
+    };
     const verdicts = attempts.map((attempt) => verdictOn(attempt, evidence));
     const lost = attempts.filter((_, index) => verdicts[index] === 'lost');
     const waysBack = new Set(lost.map(({ path }) => keyOf(reverseOf(path))));

@@ -56,6 +56,8 @@ export interface Evidence {
   /** The Nodes that are not Ready, or whose k3s is known not to run. */
   readonly downNodes: ReadonlySet<string>;
   readonly hasDownServer?: boolean;
+  /** See `TestRequest`. */
+  readonly awaitsDns?: boolean | undefined;
   /** By host, for those that have not reached a Service. */
   readonly rules?: ReadonlyMap<string, ProxyRules | undefined>;
 }
@@ -79,10 +81,18 @@ export function verdictOn(attempt: Attempt, evidence: Evidence): Verdict {
   if (path.kind === 'kubelet')
     return kubelet?.end === 'lost' ? 'lost' : { untested: 'the API server does not forward to the kubelets' };
   if (connection?.end === 'unknown') return { untested: `${path.from} has neither bash, nc nor ping` };
-  if (connection?.end === 'barred') return { untested: `the firewall of ${path.from} drops its own packets` };
-  return isToService(path)
+  const verdict = isToService(path)
     ? verdictOnService(attempt, path.kind, evidence)
     : verdictOnPods(attempt, evidence);
+  // kube-proxy's rule for a Service without endpoints bars the node's own packets too.
+  const isOfProxy = (typeof verdict === 'object' && 'starting' in verdict) || hasNoDnsPod(path, evidence);
+  return connection?.end === 'barred' && !isOfProxy
+    ? { untested: `the firewall of ${path.from} drops its own packets` }
+    : verdict;
+}
+
+function hasNoDnsPod({ kind }: Path, { excuses }: Evidence): boolean {
+  return kind === 'dns' && excuses?.endpoints.dns.length === 0;
 }
 
 function verdictOnPods(attempt: Attempt, { before, after, passed, excuses }: Evidence): Verdict {
@@ -117,6 +127,8 @@ function verdictOnService(attempt: Attempt, kind: 'dns' | 'api', evidence: Evide
   if (kind === 'api' && attempt.sender === undefined) return 'covered';
   if (connection === undefined || excuses === undefined)
     return { untested: `${serviceNames[kind]} could not be queried` };
+  if (hasNoDnsPod(path, evidence))
+    return evidence.awaitsDns ? stillStarting(noDnsPod) : { untested: noDnsPod };
   if (after.plugin !== 'flannel')
     return { untested: `its policies may keep pods from ${serviceNames[kind]}` };
   // kube-proxy does not forward a ping.
@@ -125,7 +137,13 @@ function verdictOnService(attempt: Attempt, kind: 'dns' | 'api', evidence: Evide
     kind === 'dns' ? dnsExcuse(attempt, excuses, evidence) : hasDownServer ? 'a server is down' : undefined;
   if (excuse !== undefined) return { untested: excuse };
   const starting = startingReason(path, kind, excuses.endpoints[kind], evidence);
-  return starting === undefined ? 'lost' : { starting: `the cluster is still starting: ${starting}` };
+  return starting === undefined ? 'lost' : stillStarting(starting);
+}
+
+const noDnsPod = 'cluster DNS has no ready pod';
+
+function stillStarting(reason: string): Verdict {
+  return { starting: `the cluster is still starting: ${reason}` };
 }
 
 export const serviceNames = { dns: 'cluster DNS', api: "the API's Service" } as const;
@@ -137,7 +155,6 @@ function dnsExcuse(
 ): string | undefined {
   const { after, passed, downNodes } = evidence;
   const dnsNodes = excuses.endpoints.dns.map(({ node }) => node);
-  if (dnsNodes.length === 0) return 'cluster DNS has no ready pod';
   if (dnsNodes.some((node) => downNodes.has(node))) return 'a node of cluster DNS is down';
   if (excuses.guardedDns.includes(sender === undefined ? 'TCP' : 'UDP'))
     return 'a NetworkPolicy selects the pods of cluster DNS';

@@ -133,6 +133,31 @@ describe('a lost connection to cluster DNS', () => {
     };
     expect(verdictOn({ path, connection: silent }, evidence)).toEqual(verdict);
   });
+
+  test.each([
+    [false, { untested: 'cluster DNS has no ready pod' }],
+    [true, { starting: 'the cluster is still starting: cluster DNS has no ready pod' }],
+  ])(
+    'that kube-proxy rejects for lack of a pod is no fault of a firewall (awaited: %s)',
+    (awaitsDns, verdict) => {
+      const network = networkOf(2);
+      const excuses = {
+        endpoints: { dns: [], api: [] },
+        hasPolicies: false,
+        confinedPods: [],
+        guardedDns: [],
+      };
+      const evidence = {
+        before: network,
+        after: network,
+        passed: new Map(),
+        excuses,
+        downNodes: new Set<string>(),
+        awaitsDns,
+      };
+      expect(verdictOn({ path, connection: { ...silent, end: 'barred' } }, evidence)).toEqual(verdict);
+    },
+  );
 });
 
 test.each([
