@@ -75,10 +75,14 @@ export const k3sDnsStep = nodeStep<Observed>({
       return without('the node of CoreDNS is down');
     if (host.vars.get('ansible_check_mode') === true)
       return unchanged(`CoreDNS is not running: ${dns.because}`, stateWith('pending', dns.because));
-    return change(`CoreDNS is not running: ${dns.because}`, [dnsWait(node)], {
+    let last: DnsState = dns;
+    const wait = dnsWait(node, (now) => {
+      last = now;
+    });
+    return change(`CoreDNS is not running: ${dns.because}`, [wait], {
       changesNothing: true,
       imperative: true,
-      result: () => stateWith('running'),
+      result: () => (last.kind === 'off' ? stateWith('off', last.because) : stateWith('running')),
     });
   },
 });
@@ -101,11 +105,15 @@ function canRunCoreDns({ unschedulable, marks }: K3sNode, server: K3sNodeView): 
   return !unschedulable && (marks?.taints ?? []).every((taint) => isTolerated(taint) || isTemporary(taint));
 }
 
-function dnsWait(node: K3sNodeView): Wait {
+/** Also ends if CoreDNS turns out to be off. @param onState receives each reading */
+function dnsWait(node: K3sNodeView, onState: (now: DnsState) => void): Wait {
   return waitUntil({
     what: 'cluster DNS',
     fact: dnsStateOn(node),
-    holds: (now) => now.kind !== 'pending' || now.because,
+    holds: (now) => {
+      onState(now);
+      return now.kind !== 'pending' || now.because;
+    },
     deadlineMs: node.settings.nodeReadyTimeoutS * 1000,
     delay: importsInCluster(node),
     fault: (_reason, { message }) => dnsNotReady({ reason: message }),

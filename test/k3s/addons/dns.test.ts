@@ -93,6 +93,19 @@ describe('cluster DNS', () => {
     expect(await plan(pending, [node()], {}, 'a1')).toMatchObject({ result: { dns: 'unknown' } });
   });
 
+  it.each<[DnsState, object]>([
+    [{ kind: 'running' }, { dns: 'running' }],
+    [
+      { kind: 'off', because: 'no Service', hasFailed: true },
+      { dns: 'off', because: 'no Service' },
+    ],
+  ])('is what ends the wait: %j', async (last, result) => {
+    const decision = await plan(pending);
+    if (decision.verdict !== 'change') return expect.unreachable();
+    expect((decision.actions[0] as Wait).holds(last)).toBe(true);
+    expect((decision.result as () => object)()).toMatchObject(result);
+  });
+
   it('fails the run after node_ready_timeout', async () => {
     const decision = await plan(pending, [node()], { node_ready_timeout: 900 });
     const wait = (decision.verdict === 'change' ? decision.actions[0] : undefined) as Wait;
