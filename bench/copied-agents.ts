@@ -13,7 +13,7 @@ import { promisify } from 'node:util';
 import pLimit from 'p-limit';
 import ssh2, { type ClientChannel, type ServerChannel } from 'ssh2';
 import { parse, stringify } from 'yaml';
-import { Secret } from '../src/core/secret.ts';
+import { Secret } from '../src/core/secrets/secret.ts';
 import { tokenMetadata } from '../src/k3s/facts/agent-tokens.ts';
 import { newOwnToken } from '../src/k3s/rules/bootstrap-token.ts';
 import type { FakeFleet, FakeNode } from '../test/fleet/nodes.ts';

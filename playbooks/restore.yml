@@ -1,5 +1,5 @@
 # Brings a cluster back: `fleet snapshot restore`, `fleet recover` and `fleet rollback`. The plan of the command names the hosts of each
-# phase (src/k3s/rules/restore-plan.ts). After an interruption the next run plans what is left.
+# phase (src/k3s/restore/rules/restore-plan.ts). After an interruption the next run plans what is left.
 
 - name: Prepare the restore
   import_playbook: restore-prepare.yml

@@ -3,9 +3,9 @@ import { createWriteStream, existsSync, mkdirSync, readFileSync, renameSync } fr
 import { basename, join } from 'node:path';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
+import { filesInTar } from '../../src/core/archives/tar.ts';
+import { unpacked } from '../../src/core/archives/unpacked.ts';
 import { fileChunks } from '../../src/core/file-chunks.ts';
-import { filesInTar } from '../../src/core/tar.ts';
-import { unpacked } from '../../src/core/unpacked.ts';
 import { linuxBuilders, type NodePackage } from './nodes.ts';
 import { packedByNpm } from './npm.ts';
 import { root } from './root.ts';

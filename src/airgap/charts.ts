@@ -5,8 +5,8 @@ import { shownAddress } from '../engine/http/web-retry.ts';
 import type { BundleFile } from '../k3s/facts/airgap-bundle.ts';
 import { addressedFileName, chartFileName } from '../k3s/facts/airgap-charts.ts';
 import { isChartFile } from '../k3s/facts/airgap-folder.ts';
+import { parseImageName } from '../k3s/registries/rules/image-name.ts';
 import { chosenVersion } from '../k3s/rules/chart-version.ts';
-import { parseImageName } from '../k3s/rules/image-name.ts';
 import { writeWhole } from './bundle-list.ts';
 import { type ChartEntry, chartEntries } from './chart-index.ts';
 import {

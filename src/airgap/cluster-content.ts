@@ -8,7 +8,7 @@ import { isRemote, namedChart } from '../k3s/facts/airgap-charts.ts';
 import { airgapFolder } from '../k3s/facts/airgap-folder.ts';
 import type { Chart } from '../k3s/inventory/charts/chart.ts';
 import { airgapManifests, localManifests } from '../k3s/manifests/facts/local-manifests.ts';
-import { parseImageName } from '../k3s/rules/image-name.ts';
+import { parseImageName } from '../k3s/registries/rules/image-name.ts';
 import type { ChartRequest } from './charts.ts';
 import type { MoreImages } from './pull.ts';
 

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { usageError } from '../core/errors.ts';
 import { runProgram } from '../core/local-program.ts';
 import { homeFolder } from '../core/local-system.ts';
-import { Secret } from '../core/secret.ts';
+import { Secret } from '../core/secrets/secret.ts';
 import { credentialHelperFailed, dockerConfigUnreadable } from './error-codes.ts';
 import { helmConfigPath } from './helm-settings.ts';
 import { type Credentials, credentialsOf } from './registry-access.ts';

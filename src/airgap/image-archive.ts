@@ -1,11 +1,11 @@
 import { createReadStream } from 'node:fs';
+import { tarEnd, tarHeader, tarPadding } from '../core/archives/tar.ts';
 import { writeAtomically } from '../core/atomic-write.ts';
 import { FleetError } from '../core/errors.ts';
 import { orElse } from '../core/or-else.ts';
-import { tarEnd, tarHeader, tarPadding } from '../core/tar.ts';
 import { partOf } from '../engine/http/web.ts';
 import { readSize } from '../engine/transfer/local-file.ts';
-import { type ImageName, imageText } from '../k3s/rules/image-name.ts';
+import { type ImageName, imageText } from '../k3s/registries/rules/image-name.ts';
 import type { K3sArch } from '../k3s/rules/version.ts';
 import { blobSizeDiffers, imageLacksArchitecture } from './error-codes.ts';
 import { archiveIndex } from './image-lookup.ts';

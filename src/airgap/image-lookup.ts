@@ -1,4 +1,4 @@
-import { type ImageName, imageText, parseImageName } from '../k3s/rules/image-name.ts';
+import { type ImageName, imageText, parseImageName } from '../k3s/registries/rules/image-name.ts';
 import { hasFeature } from '../k3s/rules/k3s-features.ts';
 import { type K3sVersion, parseVersion } from '../k3s/rules/version.ts';
 import { hexOf, type Manifest } from './registry.ts';

@@ -1,11 +1,11 @@
 import { createReadStream } from 'node:fs';
 import { type FileHandle, open, readdir, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { type FileInTar, filesInTar, TarError, tarEnd, tarHeader, tarPadding } from '../core/archives/tar.ts';
 import { writeAtomically } from '../core/atomic-write.ts';
 import { FleetError, usageError } from '../core/errors.ts';
 import { makeFolder } from '../core/make-folder.ts';
 import { whyFailed } from '../core/system-failure.ts';
-import { type FileInTar, filesInTar, TarError, tarEnd, tarHeader, tarPadding } from '../core/tar.ts';
 import { partOf } from '../engine/http/web.ts';
 import { readSize } from '../engine/transfer/local-file.ts';
 import { bundleListName } from '../k3s/facts/airgap-bundle.ts';

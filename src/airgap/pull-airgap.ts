@@ -11,7 +11,12 @@ import { bundleOf } from '../k3s/facts/airgap-inspection.ts';
 import { defaultOf } from '../k3s/inventory/variables.ts';
 import { note, type OperationContext, type OperationNotice } from '../k3s/operation/context.ts';
 import type { LoadedCluster } from '../k3s/operation/loaded-cluster.ts';
-import { type ImageName, imagesInList, imageText, parseImageName } from '../k3s/rules/image-name.ts';
+import {
+  type ImageName,
+  imagesInList,
+  imageText,
+  parseImageName,
+} from '../k3s/registries/rules/image-name.ts';
 import { type SelinuxTarget, selinuxTargets } from '../k3s/rules/selinux-source.ts';
 import type { K3sArch } from '../k3s/rules/version.ts';
 import { k3sArchitectures } from '../k3s/rules/version.ts';

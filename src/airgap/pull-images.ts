@@ -1,12 +1,12 @@
 import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { textInTar } from '../core/archives/tar.ts';
 import type { ErrorCode } from '../core/declare-error.ts';
 import { asFleetErrors, FleetError, FleetErrors } from '../core/errors.ts';
 import { makeFolder } from '../core/make-folder.ts';
-import { textInTar } from '../core/tar.ts';
 import { localFile } from '../engine/transfer/local-file.ts';
 import type { BundleFile } from '../k3s/facts/airgap-bundle.ts';
-import { type ImageName, imageFileName, imageText } from '../k3s/rules/image-name.ts';
+import { type ImageName, imageFileName, imageText } from '../k3s/registries/rules/image-name.ts';
 import { type K3sArch, type K3sVersion, parseVersion } from '../k3s/rules/version.ts';
 import { checkConfig, manifestFor, writeImageArchive } from './image-archive.ts';
 import { type ArchiveIndex, archiveIndex } from './image-lookup.ts';

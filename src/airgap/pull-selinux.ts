@@ -1,6 +1,6 @@
 import { basename, join } from 'node:path';
+import { dearmored, publicKeysOf } from '../core/archives/openpgp.ts';
 import { FleetError } from '../core/errors.ts';
-import { dearmored, publicKeysOf } from '../core/openpgp.ts';
 import { orElse } from '../core/or-else.ts';
 import type { Web } from '../engine/http/web.ts';
 import type { BundleFile } from '../k3s/facts/airgap-bundle.ts';

@@ -8,7 +8,7 @@ import { type FleetError, type Place, usageError } from '../core/errors.ts';
 import { readNamedFile, userFile } from '../core/readable.ts';
 import { SourceText } from '../core/source-text.ts';
 import { schemaProblem } from '../k3s/facts/schema-problem.ts';
-import type { ImageName } from '../k3s/rules/image-name.ts';
+import type { ImageName } from '../k3s/registries/rules/image-name.ts';
 import { wellFormedYaml } from '../k3s/rules/local-text.ts';
 import { invalidMirrorEndpoint, invalidRegistriesFile } from './error-codes.ts';
 import { type Credentials, credentialsOf } from './registry-access.ts';

@@ -1,4 +1,4 @@
-import { Secret } from '../core/secret.ts';
+import { Secret } from '../core/secrets/secret.ts';
 import { Web } from '../engine/http/web.ts';
 import type { Access, WebOptions } from '../engine/http/web-retry.ts';
 

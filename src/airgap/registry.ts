@@ -4,7 +4,7 @@ import { kept } from '../core/once-per.ts';
 import type { Web } from '../engine/http/web.ts';
 import { HttpStatusError } from '../engine/http/web-failure.ts';
 import type { WebOptions } from '../engine/http/web-retry.ts';
-import { type ImageName, imageText } from '../k3s/rules/image-name.ts';
+import { type ImageName, imageText } from '../k3s/registries/rules/image-name.ts';
 import { dockerCredentials } from './docker-credentials.ts';
 import {
   digestNotSha256,

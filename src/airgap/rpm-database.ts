@@ -1,8 +1,8 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { unpacked } from '../core/archives/unpacked.ts';
 import { runProgram } from '../core/local-program.ts';
-import { unpacked } from '../core/unpacked.ts';
 import type { ListedPackage, RpmRelation } from './rpm-primary.ts';
 
 const queryTimeoutMs = 60_000;

@@ -1,8 +1,8 @@
 import { SaxesParser } from 'saxes';
 import { sha256Of } from '../ansible/facts/file.ts';
+import { unpacked } from '../core/archives/unpacked.ts';
 import { FleetError } from '../core/errors.ts';
 import { whyFailed } from '../core/system-failure.ts';
-import { unpacked } from '../core/unpacked.ts';
 import type { Web } from '../engine/http/web.ts';
 import { HttpStatusError } from '../engine/http/web-failure.ts';
 import { invalidRpmMetadata, type MetadataFlaw } from './error-codes.ts';

@@ -1,7 +1,7 @@
 import { createHash, createPublicKey, type KeyObject, verify } from 'node:crypto';
-import { dearmored, isKeyPacket, issuerIn, keyIdentity, packetsOf } from '../core/openpgp.ts';
+import { dearmored, isKeyPacket, issuerIn, keyIdentity, packetsOf } from '../core/archives/openpgp.ts';
+import { hashes, hasPayload, partsOf } from '../core/archives/rpm-package.ts';
 import { orElse } from '../core/or-else.ts';
-import { hashes, hasPayload, partsOf } from '../core/rpm-package.ts';
 
 /**
  * The result of checking the signature of an RPM package. The formats of RPM and OpenPGP are read here, and Node does the cryptography:

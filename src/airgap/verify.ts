@@ -1,6 +1,6 @@
 import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { textInTar } from '../core/tar.ts';
+import { textInTar } from '../core/archives/tar.ts';
 import { listed } from '../core/words.ts';
 import { localFile } from '../engine/transfer/local-file.ts';
 import { archiveContent } from '../k3s/airgap/facts/archived-images.ts';
@@ -8,7 +8,7 @@ import { archiveProblemIn, ignoredArchivesIn, otherFileProblem } from '../k3s/ai
 import { type BundleFile, bundleListName, isBundleManaged } from '../k3s/facts/airgap-bundle.ts';
 import { type AirgapFile, airgapFolder, isImageArchive } from '../k3s/facts/airgap-folder.ts';
 import { type AirgapInspection, airgapInspection } from '../k3s/facts/airgap-inspection.ts';
-import { parseImageName } from '../k3s/rules/image-name.ts';
+import { parseImageName } from '../k3s/registries/rules/image-name.ts';
 import { supportedReleases } from '../k3s/rules/supported-releases.ts';
 import { releasesWithout } from './image-lookup.ts';
 import { type ListSignature, listSignature, signatureNames } from './signature.ts';

@@ -2,7 +2,7 @@ import { setMaxListeners } from 'node:events';
 import type { ClusterRow } from '../clusters/cluster-row.ts';
 import type { ClustersContext, Pass, PassObserver } from '../clusters/context.ts';
 import { membersOf } from '../clusters/load-clusters.ts';
-import type { Redactor } from '../core/secret.ts';
+import type { Redactor } from '../core/secrets/secret.ts';
 import { indent, oneLine } from '../core/wording.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import type { Comparison } from '../gitops/since/since.ts';

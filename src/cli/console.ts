@@ -1,6 +1,6 @@
 import type { FleetError, Problem } from '../core/errors.ts';
 import { kept } from '../core/once-per.ts';
-import { Redactor, Secret } from '../core/secret.ts';
+import { Redactor, Secret } from '../core/secrets/secret.ts';
 import { stackOf } from '../core/stack-of.ts';
 import { maskProblem } from '../k3s/operation/quoted-secrets.ts';
 import { createPalette, type Palette, visibleWithStyles, wantsColor } from '../ui/color.ts';

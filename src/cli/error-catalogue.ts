@@ -25,6 +25,8 @@ import * as k3sAllSteps from '../k3s/all-steps/error-codes.ts';
 import * as k3sApiVip from '../k3s/api-vip/error-codes.ts';
 import * as k3sCharts from '../k3s/charts/error-codes.ts';
 import * as k3sCheckout from '../k3s/checkout/error-codes.ts';
+import * as k3sDisk from '../k3s/disk/error-codes.ts';
+import * as k3sDrain from '../k3s/drain/error-codes.ts';
 import * as k3sFacts from '../k3s/facts/error-codes.ts';
 import * as k3sHealth from '../k3s/health/error-codes.ts';
 import * as k3sHistory from '../k3s/history/error-codes.ts';
@@ -37,6 +39,7 @@ import * as k3sLoad from '../k3s/load/error-codes.ts';
 import * as k3sManifests from '../k3s/manifests/error-codes.ts';
 import * as k3sNetworkProbe from '../k3s/network/probe/error-codes.ts';
 import * as k3sNode from '../k3s/node/error-codes.ts';
+import * as k3sNodeView from '../k3s/node-view/error-codes.ts';
 import * as k3sOperation from '../k3s/operation/error-codes.ts';
 import * as k3sPlanner from '../k3s/planner/error-codes.ts';
 import * as k3sPreflight from '../k3s/preflight/error-codes.ts';
@@ -90,6 +93,8 @@ const features = [
   k3sApiVip,
   k3sCharts,
   k3sCheckout,
+  k3sDisk,
+  k3sDrain,
   k3sFacts,
   k3sHistory,
   k3sHealth,
@@ -102,6 +107,7 @@ const features = [
   k3sManifests,
   k3sNetworkProbe,
   k3sNode,
+  k3sNodeView,
   k3sOperation,
   k3sPlanner,
   k3sPreflight,

@@ -1,4 +1,4 @@
-import { Secret } from '../core/secret.ts';
+import { Secret } from '../core/secrets/secret.ts';
 import { visible } from '../core/terminal-text.ts';
 import { oneLine } from '../core/wording.ts';
 import { type InventoryRequirements, loadCluster } from '../k3s/load/load-cluster.ts';

@@ -2,7 +2,7 @@ import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
 import type { PromptQuestion } from '../ansible/playbook/vars-prompt.ts';
 import { usageError } from '../core/errors.ts';
-import { Secret } from '../core/secret.ts';
+import { Secret } from '../core/secrets/secret.ts';
 import { oneLine } from '../core/wording.ts';
 import { Interrupted } from '../k3s/operation/context.ts';
 import { terminalColumns, wrapProse } from '../ui/wrap.ts';

@@ -1,5 +1,5 @@
 import type { Problem } from '../core/errors.ts';
-import type { Redactor } from '../core/secret.ts';
+import type { Redactor } from '../core/secrets/secret.ts';
 import type { Approval } from '../engine/approval/approval.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import type { OperationContext, OperationNotice } from '../k3s/operation/context.ts';

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expandHome } from '../core/local-system.ts';
 import { ifReadable } from '../core/or-else.ts';
-import { withSecretsRevealed } from '../core/secret.ts';
+import { withSecretsRevealed } from '../core/secrets/secret.ts';
 import { jsonText } from '../core/whole-number.ts';
 import type { Host } from '../engine/fleet.ts';
 import type { Cluster } from '../k3s/inventory/cluster.ts';

@@ -1,5 +1,5 @@
 import type { FleetError, Place, Problem } from '../core/errors.ts';
-import { Redactor } from '../core/secret.ts';
+import { Redactor } from '../core/secrets/secret.ts';
 import type { InventoryOptions } from '../k3s/operation/loaded-cluster.ts';
 
 /** One cluster of an `--all` command. There may be thousands, so it keeps no reference to the loaded inventory. */

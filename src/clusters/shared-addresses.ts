@@ -14,7 +14,7 @@ import type { Cluster } from '../k3s/inventory/cluster.ts';
 import { apiEndpointOf } from '../k3s/inventory/settings.ts';
 import { chartsOf } from '../k3s/inventory/techno-tim/merged-charts.ts';
 import { defaultOf, settingOf } from '../k3s/inventory/variables.ts';
-import { isLoopback } from '../k3s/network/address-kinds.ts';
+import { isLoopback } from '../k3s/network/rules/address-kinds.ts';
 import { type ClaimSubject, clustersOverlap } from './error-codes.ts';
 import { routeTo } from './shared-machines.ts';
 

@@ -1,7 +1,7 @@
 import { parseDocument, visit } from 'yaml';
 import { isDict } from './dict.ts';
 import { orElse } from './or-else.ts';
-import { MASK } from './secret-places.ts';
+import { MASK } from './secrets/secret-places.ts';
 
 /** The values of a YAML mapping by their path: a scalar, or a list of scalars. */
 type Settings = ReadonlyMap<string, string | string[]>;

@@ -1,5 +1,5 @@
 import type { DeclaredProblem } from '../core/declare-error.ts';
-import type { Secret } from '../core/secret.ts';
+import type { Secret } from '../core/secrets/secret.ts';
 import type { ShellScript } from '../core/shell.ts';
 import type { ApiWrites, WriteResult } from '../kubernetes/api-write.ts';
 import type { Answer } from '../ssh/connection.ts';

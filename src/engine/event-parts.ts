@@ -1,6 +1,6 @@
 import { type TLiteral, type TOptional, type TProperties, Type } from '@sinclair/typebox';
 import type { ErrorCode } from '../core/declare-error.ts';
-import { Secret } from '../core/secret.ts';
+import { Secret } from '../core/secrets/secret.ts';
 import { jsonText } from '../core/whole-number.ts';
 
 /** Building blocks of the event schemas. */

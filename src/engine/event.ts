@@ -1,5 +1,5 @@
 import { type Static, type TObject, type TProperties, Type } from '@sinclair/typebox';
-import type { Origin } from '../core/secret.ts';
+import type { Origin } from '../core/secrets/secret.ts';
 import { changeSummarySchema } from './change-summary.ts';
 import { clustersEventSchemas } from './clusters-event.ts';
 import { dangerKinds } from './danger.ts';

@@ -1,7 +1,7 @@
 import type { Static, TSchema } from '@sinclair/typebox';
 import { type DeclaredProblem, declared, type ErrorCode, type Occurrence } from '../core/declare-error.ts';
 import type { Place, Problem } from '../core/errors.ts';
-import type { Secret } from '../core/secret.ts';
+import type { Secret } from '../core/secrets/secret.ts';
 import type { Answer } from '../ssh/connection.ts';
 import type { Action } from './action.ts';
 import type { Danger } from './danger.ts';

@@ -1,4 +1,4 @@
-import { type Digests, KeyedDigests } from '../core/keyed-digest.ts';
+import { type Digests, KeyedDigests } from '../core/secrets/keyed-digest.ts';
 import type { ClusterRun } from '../k3s/operation/cluster-run.ts';
 
 /**

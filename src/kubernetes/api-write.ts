@@ -1,4 +1,4 @@
-import { jsonOf, Redactor, reveal, secretsIn } from '../core/secret.ts';
+import { jsonOf, Redactor, reveal, secretsIn } from '../core/secrets/secret.ts';
 import type { ApiConnection } from './api-connection.ts';
 import { ApiFailure } from './api-failure.ts';
 import { withQuery } from './api-object.ts';

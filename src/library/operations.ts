@@ -1,5 +1,5 @@
 import { FleetError, usageError } from '../core/errors.ts';
-import { Redactor, Secret } from '../core/secret.ts';
+import { Redactor, Secret } from '../core/secrets/secret.ts';
 import type { HistoryEntry as ReportedEntry } from '../k3s/history/history.ts';
 import { firstNodeOf } from '../k3s/inventory/cluster.ts';
 import { settingsOf } from '../k3s/inventory/settings.ts';
@@ -10,9 +10,9 @@ import type { RunOutcome } from '../k3s/operation/run.ts';
 import { recoverCluster } from '../k3s/recovery/recover.ts';
 import { removeNodes as remove } from '../k3s/removal/remove.ts';
 import { resetCluster } from '../k3s/removal/reset.ts';
+import { type RestoreOutcome, restoreSnapshot as restore } from '../k3s/restore/restore.ts';
 import { rollBackCluster } from '../k3s/rollback/rollback.ts';
 import { listSnapshots as list } from '../k3s/snapshots/list.ts';
-import { type RestoreOutcome, restoreSnapshot as restore } from '../k3s/snapshots/restore.ts';
 import { saveSnapshot as save } from '../k3s/snapshots/save.ts';
 import { clusterHistory } from '../k3s/status/cluster-history.ts';
 import { clusterStatus } from '../k3s/status/status.ts';

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import { type FleetError, usageError } from '../core/errors.ts';
 import { orElse } from '../core/or-else.ts';
-import { Secret } from '../core/secret.ts';
+import { Secret } from '../core/secrets/secret.ts';
 import { invalidQueueUrl, type UrlFlaw } from './error-codes.ts';
 
 export interface QueueAddress {

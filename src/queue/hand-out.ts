@@ -19,7 +19,7 @@ import { formatDeadline } from '../core/duration-text.ts';
 import { FleetError } from '../core/errors.ts';
 import { userName } from '../core/local-system.ts';
 import { kept } from '../core/once-per.ts';
-import { Redactor } from '../core/secret.ts';
+import { Redactor } from '../core/secrets/secret.ts';
 import { whyFailed } from '../core/system-failure.ts';
 import { scaled } from '../core/timeout-factor.ts';
 import { count, nameList, oneLine } from '../core/wording.ts';

@@ -7,7 +7,7 @@ import { type MemberOperation, runOnMember } from '../clusters/run-on-member.ts'
 import { FleetError, FleetErrors } from '../core/errors.ts';
 import { portablePath } from '../core/local-system.ts';
 import { kept } from '../core/once-per.ts';
-import { Redactor } from '../core/secret.ts';
+import { Redactor } from '../core/secrets/secret.ts';
 import { Approval } from '../engine/approval/approval.ts';
 import { originOf } from '../engine/event.ts';
 import { driftOfMember } from '../gitops/drift/check-drift.ts';

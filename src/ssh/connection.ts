@@ -1,6 +1,6 @@
 import type { Readable } from 'node:stream';
 import type { DeclaredProblem } from '../core/declare-error.ts';
-import type { Secret } from '../core/secret.ts';
+import type { Secret } from '../core/secrets/secret.ts';
 import type { AskedOfMany, ShellScript } from '../core/shell.ts';
 
 /** The result of a script. Both streams are raw text, and must be escaped before they reach a terminal. */

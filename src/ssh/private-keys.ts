@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import ssh2, { type ParsedKey } from 'ssh2';
 import { FleetError } from '../core/errors.ts';
 import { kept } from '../core/once-per.ts';
-import type { Secret } from '../core/secret.ts';
+import type { Secret } from '../core/secrets/secret.ts';
 import { whyFailed } from '../core/system-failure.ts';
 import { sshAddArguments } from './control-node.ts';
 import {

@@ -1,5 +1,5 @@
 import { usageError } from '../core/errors.ts';
-import { Secret } from '../core/secret.ts';
+import { Secret } from '../core/secrets/secret.ts';
 import { splitWords } from '../core/words.ts';
 import type { Become } from './connection.ts';
 import { invalidConnectionVariable, invalidJumpHost, unclosedQuoteInSshArgs } from './error-codes.ts';

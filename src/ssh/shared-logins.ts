@@ -1,6 +1,6 @@
 import { startDeadline } from '../core/deadline.ts';
 import { FleetError } from '../core/errors.ts';
-import { Secret } from '../core/secret.ts';
+import { Secret } from '../core/secrets/secret.ts';
 import { scaled } from '../core/timeout-factor.ts';
 import type { ChannelConnection } from './channel-connection.ts';
 import type { Connection } from './connection.ts';

@@ -4,7 +4,7 @@ import { FleetError, usageError } from '../core/errors.ts';
 import { urlHost } from '../core/host-address.ts';
 import { expandVariables, userName } from '../core/local-system.ts';
 import { kept, oncePer } from '../core/once-per.ts';
-import type { Secret } from '../core/secret.ts';
+import type { Secret } from '../core/secrets/secret.ts';
 import { scaled } from '../core/timeout-factor.ts';
 import type { Become } from './connection.ts';
 import {

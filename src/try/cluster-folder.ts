@@ -3,7 +3,7 @@ import { readFile, rm, rmdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import ssh2 from 'ssh2';
 import { readNamedFile } from '../core/readable.ts';
-import { Secret } from '../core/secret.ts';
+import { Secret } from '../core/secrets/secret.ts';
 import { saveFile } from '../engine/actions/save.ts';
 import { kubeconfigFiles } from '../k3s/kubeconfig/facts/local-kubeconfig.ts';
 import { withoutCluster } from '../k3s/kubeconfig/rules/kubeconfig.ts';

@@ -1,5 +1,5 @@
 import { diffArrays } from 'diff';
-import { MASK } from '../core/secret-places.ts';
+import { MASK } from '../core/secrets/secret-places.ts';
 import { visible } from '../core/terminal-text.ts';
 import { oneLine } from '../core/wording.ts';
 import { settingsIn } from '../core/yaml-settings.ts';

@@ -6,7 +6,7 @@ import { compilePlaybook } from '../ansible/playbook/compile.ts';
 import { STAND_IN_HOST } from '../ansible/playbook/play-hosts.ts';
 import type { ErrorCode } from '../core/declare-error.ts';
 import { asFleetErrors, FleetError, FleetErrors, type Problem } from '../core/errors.ts';
-import { Secret } from '../core/secret.ts';
+import { Secret } from '../core/secrets/secret.ts';
 import { projectSteps } from '../k3s/all-steps/project-steps.ts';
 import { allSteps, stepNamed } from '../k3s/all-steps/step-library.ts';
 import { learnSecrets } from '../k3s/load/learn-secrets.ts';

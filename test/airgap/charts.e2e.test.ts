@@ -7,7 +7,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from
 import { parseChart } from '../../src/airgap/charts.ts';
 import { type PullRequest, pullBundle } from '../../src/airgap/pull.ts';
 import { verifyFolder } from '../../src/airgap/verify.ts';
-import { Secret } from '../../src/core/secret.ts';
+import { Secret } from '../../src/core/secrets/secret.ts';
 import type { WebOptions } from '../../src/engine/http/web-retry.ts';
 import { type Certificate, makeCertificate } from '../fleet/release-server.ts';
 import { type FaultFront, startFaultFront } from './fault-front.ts';

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { archiveIndex, releasesWithout } from '../../src/airgap/image-lookup.ts';
 import type { Manifest } from '../../src/airgap/registry.ts';
-import { parseImageName } from '../../src/k3s/rules/image-name.ts';
+import { parseImageName } from '../../src/k3s/registries/rules/image-name.ts';
 import { mustParseVersion } from '../../src/k3s/rules/version.ts';
 
 const manifestOf = (text: string): Manifest => ({

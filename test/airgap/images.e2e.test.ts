@@ -19,7 +19,7 @@ import type { PullProgress } from '../../src/airgap/pull-context.ts';
 import { readRegistriesFile } from '../../src/airgap/registries-file.ts';
 import { verifyFolder } from '../../src/airgap/verify.ts';
 import type { WebOptions } from '../../src/engine/http/web-retry.ts';
-import { imageFileName, parseImageName } from '../../src/k3s/rules/image-name.ts';
+import { imageFileName, parseImageName } from '../../src/k3s/registries/rules/image-name.ts';
 import { provideDocker, runCommand } from '../fleet/docker.ts';
 import { type Certificate, makeCertificate } from '../fleet/release-server.ts';
 import { type FaultFront, startFaultFront } from './fault-front.ts';

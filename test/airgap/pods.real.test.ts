@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { pullBundle } from '../../src/airgap/pull.ts';
-import { parseImageName } from '../../src/k3s/rules/image-name.ts';
+import { parseImageName } from '../../src/k3s/registries/rules/image-name.ts';
 import { mustParseVersion } from '../../src/k3s/rules/version.ts';
 import { type K3sArtifacts, k3sArtifacts, realReleases, testedReleases } from '../fleet/k3s-artifacts.ts';
 import { type Certificate, makeCertificate, startReleaseServer } from '../fleet/release-server.ts';

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { dockerCredentials } from '../../src/airgap/docker-credentials.ts';
 import { endpointsOf, readRegistriesFile } from '../../src/airgap/registries-file.ts';
 import { challengeIn } from '../../src/airgap/registry-access.ts';
-import { parseImageName } from '../../src/k3s/rules/image-name.ts';
+import { parseImageName } from '../../src/k3s/registries/rules/image-name.ts';
 
 let folder: string;
 beforeEach(() => {

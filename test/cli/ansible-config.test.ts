@@ -8,7 +8,7 @@ import { configuredSettings } from '../../src/cli/configured-settings.ts';
 import { defaultInventory } from '../../src/cli/default-inventory.ts';
 import type { Problem } from '../../src/core/errors.ts';
 import type { Environment } from '../../src/core/local-system.ts';
-import { Redactor } from '../../src/core/secret.ts';
+import { Redactor } from '../../src/core/secrets/secret.ts';
 import { readInventory } from '../../src/k3s/load/read-inventory.ts';
 import { connectionsTo } from '../../src/k3s/operation/connect.ts';
 import { compiled, type ProjectFiles, writeProject } from '../ansible/playbook/project.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Console } from '../../src/cli/console.ts';
 import type { ErrorCode } from '../../src/core/declare-error.ts';
-import { Redactor, Secret } from '../../src/core/secret.ts';
+import { Redactor, Secret } from '../../src/core/secrets/secret.ts';
 
 describe('a secret that the user types', () => {
   const fresh = (): { console: Console; asked: string[]; ask: (question: string) => Promise<string> } => {

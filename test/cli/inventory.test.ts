@@ -2,7 +2,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { completions } from '../../src/cli/commands/complete.ts';
-import { Secret } from '../../src/core/secret.ts';
+import { Secret } from '../../src/core/secrets/secret.ts';
 import { encryptVault } from '../ansible/inventory/encrypt-vault.ts';
 import { variant } from '../fleet/variants.ts';
 import { emptyFolder, fleet } from './run-fleet.ts';

@@ -7,7 +7,7 @@ import { afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
 import { loadFleet } from '../../src/ansible/inventory/load-fleet.ts';
 import { Vault } from '../../src/ansible/inventory/vault.ts';
 import { PlaybookFiles } from '../../src/ansible/playbook/files.ts';
-import { Redactor, reveal, Secret, withSecretsRevealed } from '../../src/core/secret.ts';
+import { Redactor, reveal, Secret, withSecretsRevealed } from '../../src/core/secrets/secret.ts';
 import type { HostView } from '../../src/engine/step.ts';
 import { chartFiles } from '../../src/k3s/charts/chart-files.ts';
 import { valuesIn } from '../../src/k3s/charts/chart-values.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Secret } from '../../src/core/secret.ts';
+import { Secret } from '../../src/core/secrets/secret.ts';
 import type { PlaybookReport } from '../../src/validate/check-playbook.ts';
 import { encryptVault } from '../ansible/inventory/encrypt-vault.ts';
 import { writeProject } from '../ansible/playbook/project.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { orElse } from '../../src/core/or-else.ts';
-import { Secret } from '../../src/core/secret.ts';
+import { Secret } from '../../src/core/secrets/secret.ts';
 import { derivedFrom, SharedResults, type Sharing } from '../../src/core/shared-results.ts';
 import { noteFloat } from '../../src/core/whole-float.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Redactor } from '../../src/core/secret.ts';
+import { Redactor } from '../../src/core/secrets/secret.ts';
 import { shortened, shortReason } from '../../src/core/shortened.ts';
 import { maskProblem } from '../../src/k3s/operation/quoted-secrets.ts';
 

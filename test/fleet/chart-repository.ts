@@ -10,7 +10,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { gzipSync } from 'node:zlib';
 import { stringify } from 'yaml';
-import { tarEnd, tarHeader, tarPadding } from '../../src/core/tar.ts';
+import { tarEnd, tarHeader, tarPadding } from '../../src/core/archives/tar.ts';
 
 /** A chart as its author writes it. */
 export interface TestChart {

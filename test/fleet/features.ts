@@ -17,6 +17,7 @@ export const features: Readonly<Record<string, Feature>> = {
       ...inUp('up', 'readme', 'faults', 'interrupted', 'first-start', 'releases', 'pods'),
       ...inUp('own-disk', 'linked-paths', 'ipv6', 'slow-link'),
       ...inK3s('all-steps', 'facts', 'kubeconfig', 'load', 'node', 'operation', 'rules', 'up'),
+      ...inK3s('registries', 'settings', 'systemd'),
     ],
   },
   inventories: {
@@ -34,7 +35,7 @@ export const features: Readonly<Record<string, Feature>> = {
       ...inUp('cloud-host', 'rust-tools', 'bare-nodes', 'no-default-route', 'raspberry-pi', 'fapolicyd'),
       ...inUp('full-disk', 'virtual-node', 'virtual-preparation'),
       'up/selinux',
-      ...inK3s('host', 'preflight'),
+      ...inK3s('disk', 'host', 'preflight'),
     ],
   },
   networks: { pages: ['networks'], tests: [...inUp('networks'), ...inK3s('network')] },
@@ -73,7 +74,7 @@ export const features: Readonly<Record<string, Feature>> = {
   version: { pages: [], tests: inUp('version') },
   workloads: {
     pages: ['workloads'],
-    tests: [...inUp('workloads', 'harm', 'addons', 'last-replicas'), ...inK3s('workloads')],
+    tests: [...inUp('workloads', 'harm', 'addons', 'last-replicas'), ...inK3s('drain', 'workloads')],
   },
   locks: { pages: ['locks'], tests: [...inUp('killed-runs'), 'up/takeover/', 'engine/locks/'] },
   certificates: {
@@ -85,7 +86,10 @@ export const features: Readonly<Record<string, Feature>> = {
   },
   snapshots: {
     pages: ['snapshots'],
-    tests: [...inUp('snapshots', 'sqlite-snapshots', 'object-store', 'restore'), ...inK3s('snapshots')],
+    tests: [
+      ...inUp('snapshots', 'sqlite-snapshots', 'object-store', 'restore'),
+      ...inK3s('restore', 'snapshots'),
+    ],
   },
   rollback: { pages: ['rollback'], tests: [...inUp('rollback', 'killed-rollback'), ...inK3s('rollback')] },
   troubleshooting: { pages: ['troubleshooting'], tests: inUp('advice', 'broken-runtime') },

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { gzipSync } from 'node:zlib';
-import { tarEnd, tarHeader, tarPadding } from '../../src/core/tar.ts';
+import { tarEnd, tarHeader, tarPadding } from '../../src/core/archives/tar.ts';
 
 /** Small image archives that containerd imports. The same input gives the same bytes. */
 

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { sha256Of } from '../../src/ansible/facts/file.ts';
-import { Redactor, Secret } from '../../src/core/secret.ts';
+import { Redactor, Secret } from '../../src/core/secrets/secret.ts';
 import { changeDigests } from '../../src/engine/approval/change-digest.ts';
 import { decisionsOf } from '../../src/engine/approval/decisions.ts';
 import type { AnyChange } from '../../src/engine/step.ts';

@@ -22,10 +22,12 @@ const folders = [
   'k3s/rotation',
   'k3s/recovery',
   'k3s/rollback',
+  'k3s/restore',
   'k3s/snapshots',
   'k3s/upgrade',
   'k3s/up',
   'k3s/rollout',
+  'k3s/drain',
   'k3s/workloads',
   'k3s/preflight',
   'k3s/kubeconfig',
@@ -39,11 +41,20 @@ const folders = [
   'k3s/operation',
   'k3s/history',
   'k3s/checkout',
+  'k3s/registries',
   'k3s/node',
+  'k3s/disk',
   'k3s/network',
+  'k3s/node-view',
+  'k3s/drain/rules',
   'k3s/planner',
   'k3s/facts',
   'k3s/inventory',
+  'k3s/settings',
+  'k3s/restore/rules',
+  'k3s/registries/rules',
+  'k3s/network/rules',
+  'k3s/systemd',
   'k3s/rules',
   'ansible/kit',
   'ansible/playbook',
@@ -86,7 +97,10 @@ function importsOf(file: string): string[] {
 
 function folderOf(file: string): string {
   if (file === 'index.ts') return 'library';
-  return folders.find((folder) => file.startsWith(`${folder}/`)) ?? `no folder: ${file}`;
+  const [innermost] = folders
+    .filter((folder) => file.startsWith(`${folder}/`))
+    .sort((a, b) => b.length - a.length);
+  return innermost ?? `no folder: ${file}`;
 }
 
 describe('the folders under src/', () => {

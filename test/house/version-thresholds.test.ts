@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { linesIn } from './source-lines.ts';
 
 const tables =
-  /^src\/k3s\/rules\/(?:k3s-features|supported-releases|flag-names|setting-values|etcd-path|example-version|version)\.ts:/;
+  /^src\/k3s\/(?:rules\/(?:k3s-features|supported-releases|flag-names|etcd-path|example-version|version)|settings\/setting-values)\.ts:/;
 
 test('only the version tables know in which k3s version something changed', () => {
   // The examples of errors name versions.

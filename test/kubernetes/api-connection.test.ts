@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { Secret } from '../../src/core/secret.ts';
+import { Secret } from '../../src/core/secrets/secret.ts';
 import { sh } from '../../src/core/shell.ts';
 import { ApiConnection } from '../../src/kubernetes/api-connection.ts';
 import { create, sendWrite } from '../../src/kubernetes/api-write.ts';

@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { Redactor } from '../../src/core/secret.ts';
+import { Redactor } from '../../src/core/secrets/secret.ts';
 import * as library from '../../src/index.ts';
 import { hostsUnavailable } from '../../src/k3s/planner/error-codes.ts';
 import { call } from '../../src/library/call.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { Redactor, reveal, Secret, withSecretsRevealed } from '../../src/core/secret.ts';
+import { Redactor, reveal, Secret, withSecretsRevealed } from '../../src/core/secrets/secret.ts';
 import { type Host, hostNamed } from '../../src/engine/fleet.ts';
 import * as library from '../../src/index.ts';
 import { settingsOf } from '../../src/k3s/inventory/settings.ts';

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Secret } from '../../src/core/secret.ts';
+import { Secret } from '../../src/core/secrets/secret.ts';
 import { raw } from '../../src/core/shell.ts';
 import { connect } from '../../src/ssh/connect.ts';
 import type { Become, Connection } from '../../src/ssh/connection.ts';

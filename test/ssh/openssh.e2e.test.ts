@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Secret } from '../../src/core/secret.ts';
+import { Secret } from '../../src/core/secrets/secret.ts';
 import { raw } from '../../src/core/shell.ts';
 import { connect } from '../../src/ssh/connect.ts';
 import type { ConnectionSettings } from '../../src/ssh/read-settings.ts';

@@ -1,6 +1,6 @@
 import { PassThrough } from 'node:stream';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { Secret } from '../../src/core/secret.ts';
+import { Secret } from '../../src/core/secrets/secret.ts';
 import type { ChannelEnd, ChannelOpener } from '../../src/ssh/channel.ts';
 import type { Become } from '../../src/ssh/connection.ts';
 import { startProgram } from '../../src/ssh/program.ts';

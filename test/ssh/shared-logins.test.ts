@@ -1,6 +1,6 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { deferred } from '../../src/core/deferred.ts';
-import { Secret } from '../../src/core/secret.ts';
+import { Secret } from '../../src/core/secrets/secret.ts';
 import { sh } from '../../src/core/shell.ts';
 import type { Connection } from '../../src/ssh/connection.ts';
 import { commandAborted } from '../../src/ssh/errors.ts';

@@ -6,7 +6,7 @@ import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Secret } from '../../src/core/secret.ts';
+import { Secret } from '../../src/core/secrets/secret.ts';
 import { raw } from '../../src/core/shell.ts';
 import { ConnectionPool, connect } from '../../src/ssh/connect.ts';
 import type { Connection, Notice } from '../../src/ssh/connection.ts';

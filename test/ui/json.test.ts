@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Redactor } from '../../src/core/secret.ts';
+import { Redactor } from '../../src/core/secrets/secret.ts';
 import { JsonRenderer } from '../../src/ui/json.ts';
 import { Collected } from './collect.ts';
 import { recordedRun, stamp } from './recorded-run.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { Console } from '../../src/cli/console.ts';
-import { Secret } from '../../src/core/secret.ts';
+import { Secret } from '../../src/core/secrets/secret.ts';
 import { LiveStages } from '../../src/ui/live-stages.ts';
 import { StageLines } from '../../src/ui/stage-lines.ts';
 import { Collected } from './collect.ts';

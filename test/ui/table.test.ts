@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { Console } from '../../src/cli/console.ts';
-import { Secret } from '../../src/core/secret.ts';
+import { Secret } from '../../src/core/secrets/secret.ts';
 import type { NodeStatus } from '../../src/k3s/status/node-status.ts';
 import { createPalette } from '../../src/ui/color.ts';
 import { statusTable } from '../../src/ui/status-table.ts';

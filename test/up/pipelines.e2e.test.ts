@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, inject, test } from 'vitest';
 import { parse, stringify } from 'yaml';
-import { Secret } from '../../src/core/secret.ts';
+import { Secret } from '../../src/core/secrets/secret.ts';
 import { encryptVault } from '../ansible/inventory/encrypt-vault.ts';
 import type { JobResult } from '../gitops/pipelines/actions-runner.ts';
 import { PipelineLab } from '../gitops/pipelines/lab.ts';

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Secret } from '../../src/core/secret.ts';
+import { Secret } from '../../src/core/secrets/secret.ts';
 import { raw } from '../../src/core/shell.ts';
 import { connect } from '../../src/ssh/connect.ts';
 import type { Answer, Become } from '../../src/ssh/connection.ts';

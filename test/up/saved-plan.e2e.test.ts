@@ -2,7 +2,7 @@ import { copyFile, mkdir, readFile, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
-import { Redactor } from '../../src/core/secret.ts';
+import { Redactor } from '../../src/core/secrets/secret.ts';
 import { ClusterDigests } from '../../src/gitops/cluster-digests.ts';
 import { readPlan } from '../../src/gitops/saved-plan/format.ts';
 import { testedReleases } from '../fleet/k3s-artifacts.ts';

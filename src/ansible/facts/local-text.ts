@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { FleetError } from '../../core/errors.ts';
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import type { ControlFact } from '../../engine/fact.ts';
 import { localTextUnreadable } from './error-codes.ts';

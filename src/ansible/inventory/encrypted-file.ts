@@ -1,6 +1,6 @@
 import { mapLeaves } from '../../core/dict.ts';
 import { type Place, usageError } from '../../core/errors.ts';
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import { SourceText } from '../../core/source-text.ts';
 import { tidyText } from '../../core/user-text.ts';
 import { asSecrets } from '../jinja/secretly.ts';

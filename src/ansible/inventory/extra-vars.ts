@@ -1,6 +1,6 @@
 import type { Dict } from '../../core/dict.ts';
 import { expandHome } from '../../core/local-system.ts';
-import { beforeSecret } from '../../core/secret-places.ts';
+import { beforeSecret } from '../../core/secrets/secret-places.ts';
 import { SourceText } from '../../core/source-text.ts';
 import { splitWords } from '../../core/words.ts';
 import type { WrittenValue } from '../../engine/written-value.ts';

@@ -2,7 +2,7 @@ import { dirname } from 'node:path';
 import type { Dict } from '../../core/dict.ts';
 import { FleetError, type Place, usageError } from '../../core/errors.ts';
 import { oncePer } from '../../core/once-per.ts';
-import { reveal, Secret } from '../../core/secret.ts';
+import { reveal, Secret } from '../../core/secrets/secret.ts';
 import { SharedResults } from '../../core/shared-results.ts';
 import { truthOf } from '../../core/truth.ts';
 import { WholeFloat, withFloats } from '../../core/whole-float.ts';

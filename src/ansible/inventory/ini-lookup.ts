@@ -1,5 +1,5 @@
 import { IniError, type IniSection, parseIni } from '../../core/ini.ts';
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import { truthOf } from '../../core/truth.ts';
 import { TemplateError } from '../jinja/error.ts';
 import { toText } from '../jinja/python-text.ts';

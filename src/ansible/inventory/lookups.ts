@@ -1,6 +1,6 @@
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import { truthOf } from '../../core/truth.ts';
 import { decodeWhole, NotText, tidyText } from '../../core/user-text.ts';
 import type { ControlMachine } from '../jinja/control-machine.ts';

@@ -1,6 +1,6 @@
 import { mapLeaves } from '../../core/dict.ts';
 import { usageError } from '../../core/errors.ts';
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import type { Fleet, Group, Host } from '../../engine/fleet.ts';
 import { UnsafeText } from '../../engine/written-value.ts';
 import { toText } from '../jinja/python-text.ts';

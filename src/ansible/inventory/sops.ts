@@ -6,7 +6,7 @@ import type { DeclaredProblem } from '../../core/declare-error.ts';
 import { FleetError, usageError } from '../../core/errors.ts';
 import { kept, oncePer } from '../../core/once-per.ts';
 import { orElse } from '../../core/or-else.ts';
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import type { SourceText } from '../../core/source-text.ts';
 import { isFile } from './control-machine.ts';
 import {

@@ -1,5 +1,5 @@
 import { isDict } from '../../core/dict.ts';
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import { floatAt } from '../../core/whole-float.ts';
 import { UnsafeText } from '../../engine/written-value.ts';
 import { TemplateError } from '../jinja/error.ts';

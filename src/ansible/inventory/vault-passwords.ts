@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { expandHome } from '../../core/local-system.ts';
 import { kept, oncePer } from '../../core/once-per.ts';
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import { decodeText, decodeUtf8, NotText } from '../../core/user-text.ts';
 import {
   vaultPasswordFileAbsent,

@@ -1,5 +1,5 @@
 import type { Place } from '../../core/errors.ts';
-import type { Secret } from '../../core/secret.ts';
+import type { Secret } from '../../core/secrets/secret.ts';
 import type { Vault } from './vault.ts';
 
 /** A `!vault` value, decrypted when it is read. */

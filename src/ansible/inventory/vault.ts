@@ -1,7 +1,7 @@
 import { createDecipheriv, createHmac, pbkdf2Sync, timingSafeEqual } from 'node:crypto';
 import { FleetError, type Place, usageError } from '../../core/errors.ts';
 import { kept } from '../../core/once-per.ts';
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import { SourceText } from '../../core/source-text.ts';
 import { bytesOf, decodeUtf8 } from '../../core/user-text.ts';
 import { vaultDamaged, vaultHeaderInvalid, vaultPasswordMissing, vaultPasswordWrong } from './error-codes.ts';

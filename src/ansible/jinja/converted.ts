@@ -1,4 +1,4 @@
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import { NOT_LITERAL, parseLiteral } from './literal.ts';
 import { toPlain } from './plain.ts';
 import { asSecrets } from './secretly.ts';

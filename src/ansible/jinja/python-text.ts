@@ -1,4 +1,4 @@
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import { isTime } from './date-time.ts';
 import { TemplateError } from './error.ts';
 import { joinText, limitLength } from './text-limit.ts';

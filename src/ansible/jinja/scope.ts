@@ -1,4 +1,4 @@
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import type { Budget } from './budget.ts';
 import type { ControlMachine } from './control-machine.ts';
 import { converted } from './converted.ts';

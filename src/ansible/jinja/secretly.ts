@@ -1,5 +1,5 @@
 import { isDict } from '../../core/dict.ts';
-import { Secret, withHiddenParts, withMoreHidden } from '../../core/secret.ts';
+import { Secret, withHiddenParts, withMoreHidden } from '../../core/secrets/secret.ts';
 import {
   isReference,
   isSecretKey,
@@ -8,7 +8,7 @@ import {
   type Span,
   secretKeysOf,
   secretSpans,
-} from '../../core/secret-places.ts';
+} from '../../core/secrets/secret-places.ts';
 import { floatAt, keepingFloats, WholeFloat } from '../../core/whole-float.ts';
 import { UnsafeText } from '../../engine/written-value.ts';
 import { TemplateError } from './error.ts';

@@ -1,4 +1,4 @@
-import type { Secret } from '../../core/secret.ts';
+import type { Secret } from '../../core/secrets/secret.ts';
 import { DEFAULT_WHITESPACE, type Whitespace } from './lexer.ts';
 
 /** A Jinja file of the control node. Unlike a value, it always renders to text, and its strings have Python's escapes. */

@@ -1,4 +1,4 @@
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 
 /** Whether a text has a Jinja template or comment. */
 export function isTemplate(text: string): boolean {

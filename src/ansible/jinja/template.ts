@@ -1,5 +1,5 @@
 import { kept } from '../../core/once-per.ts';
-import { Secret, withSecretsAs } from '../../core/secret.ts';
+import { Secret, withSecretsAs } from '../../core/secrets/secret.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import { UnsafeText } from '../../engine/written-value.ts';
 import { Budget } from './budget.ts';

@@ -1,4 +1,4 @@
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import type { ShellScript } from '../../core/shell.ts';
 import type { Fleet, Variables } from '../../engine/fleet.ts';
 import type { AnyStep, HostView, Plan } from '../../engine/step.ts';

@@ -1,5 +1,5 @@
 import { type TProperties, type TSchema, Type } from '@sinclair/typebox';
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import { lines, raw, sh } from '../../core/shell.ts';
 import { waitUntil } from '../../engine/action.ts';
 import { ask, askControl, askEach, askOn } from '../../engine/fact.ts';

@@ -3,7 +3,7 @@ import { withFixLine } from '../../core/declare-error.ts';
 import type { Dict } from '../../core/dict.ts';
 import { type FleetError, FleetErrors, type Place, type Problem } from '../../core/errors.ts';
 import { nearest } from '../../core/nearest.ts';
-import type { Secret } from '../../core/secret.ts';
+import type { Secret } from '../../core/secrets/secret.ts';
 import type { Fleet, Variables } from '../../engine/fleet.ts';
 import type { TaskBecome } from '../../engine/play.ts';
 import { noSearchPaths, type SearchPaths } from '../config/search-paths.ts';

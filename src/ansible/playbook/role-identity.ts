@@ -1,6 +1,6 @@
 import { isDict } from '../../core/dict.ts';
 import { kept } from '../../core/once-per.ts';
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import { jsonText } from '../../core/whole-number.ts';
 import type { PlayState, RoleScope } from './context.ts';
 

@@ -1,4 +1,4 @@
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 
 /** A value as an error shows it: short, on one line. */
 export function shown(value: unknown): string {

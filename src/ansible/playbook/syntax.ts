@@ -1,6 +1,6 @@
 import type { Place } from '../../core/errors.ts';
 import { kept } from '../../core/once-per.ts';
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import { SourceText } from '../../core/source-text.ts';
 import { isFile, stateOf } from '../inventory/control-machine.ts';
 import { plainText } from '../inventory/lookups.ts';

@@ -1,6 +1,6 @@
 import type { Static } from '@sinclair/typebox';
-import { armored, hasKeyId, keyIdOf, type PublicKey, publicKeysOf } from '../../core/openpgp.ts';
-import { withHiddenParts } from '../../core/secret.ts';
+import { armored, hasKeyId, keyIdOf, type PublicKey, publicKeysOf } from '../../core/archives/openpgp.ts';
+import { withHiddenParts } from '../../core/secrets/secret.ts';
 import { listed } from '../../core/words.ts';
 import { ask } from '../../engine/fact.ts';
 import { defineStep, type Plan, type Refuse, refuse, unchanged } from '../../engine/step.ts';

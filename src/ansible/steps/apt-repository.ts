@@ -1,5 +1,5 @@
 import { type Static, Type } from '@sinclair/typebox';
-import { withHiddenParts } from '../../core/secret.ts';
+import { withHiddenParts } from '../../core/secrets/secret.ts';
 import { lines, sh } from '../../core/shell.ts';
 import { bytesOf, decodeUtf8 } from '../../core/user-text.ts';
 import type { Run } from '../../engine/action.ts';

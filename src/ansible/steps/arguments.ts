@@ -7,7 +7,7 @@ import {
   type TUnsafe,
   Type,
 } from '@sinclair/typebox';
-import type { Secret } from '../../core/secret.ts';
+import type { Secret } from '../../core/secrets/secret.ts';
 import { listed } from '../../core/words.ts';
 import type { PathReading } from '../../engine/tasks/host-paths.ts';
 

@@ -1,4 +1,4 @@
-import { reveal, Secret } from '../../core/secret.ts';
+import { reveal, Secret } from '../../core/secrets/secret.ts';
 import { splitWords } from '../../core/words.ts';
 import { defineStep, refuse } from '../../engine/step.ts';
 import { argumentsOf, flag, ignored, list, secretText, text } from './arguments.ts';

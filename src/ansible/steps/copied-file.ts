@@ -1,6 +1,6 @@
 import { createHash, getFips } from 'node:crypto';
 import { basename } from 'node:path';
-import { reveal } from '../../core/secret.ts';
+import { reveal } from '../../core/secrets/secret.ts';
 import { ask, type Queries } from '../../engine/fact.ts';
 import { type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type Content, contentOf, digestOf, type FileState, fileAt, noContent } from '../facts/file.ts';

@@ -1,6 +1,6 @@
 import { basename } from 'node:path';
 import { expandPath } from '../../core/local-system.ts';
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import { ask, askControl, type Queries } from '../../engine/fact.ts';
 import { defineStep, type HostView, type Plan, refuse } from '../../engine/step.ts';
 import { controlFile, largeFileSha1 } from '../facts/control-file.ts';

@@ -1,6 +1,6 @@
 import { type Static, Type } from '@sinclair/typebox';
-import { isArmored, publicKeysOf } from '../../core/openpgp.ts';
-import { type Secret, withHiddenParts } from '../../core/secret.ts';
+import { isArmored, publicKeysOf } from '../../core/archives/openpgp.ts';
+import { type Secret, withHiddenParts } from '../../core/secrets/secret.ts';
 import { ask, type Queries } from '../../engine/fact.ts';
 import { defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { sourcesDirectory } from '../facts/apt-files.ts';

@@ -1,5 +1,5 @@
 import { orElse } from '../../core/or-else.ts';
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import { withFloats } from '../../core/whole-float.ts';
 import { jsonText } from '../../core/whole-number.ts';
 import { defineStep, refuse, unchanged } from '../../engine/step.ts';

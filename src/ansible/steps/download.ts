@@ -1,5 +1,5 @@
 import { posix } from 'node:path';
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import type { Run } from '../../engine/action.ts';

@@ -1,6 +1,6 @@
 import type { ErrorObject } from 'ajv';
 import { declareError } from '../../core/declare-error.ts';
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import { jsonText } from '../../core/whole-number.ts';
 
 function shownValue(value: unknown): string {

@@ -1,5 +1,5 @@
 import { posix } from 'node:path';
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import { raw, type ShellScript, sh } from '../../core/shell.ts';
 import type { Action, UploadSource } from '../../engine/action.ts';
 import { backupScript } from '../../engine/actions/action-script.ts';

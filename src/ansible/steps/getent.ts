@@ -1,4 +1,4 @@
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import { ask } from '../../engine/fact.ts';
 import { defineStep, type Refuse, refuse, unchanged } from '../../engine/step.ts';
 import type { Answer } from '../../ssh/connection.ts';

@@ -1,5 +1,5 @@
 import { usageError } from '../../core/errors.ts';
-import type { Secret } from '../../core/secret.ts';
+import type { Secret } from '../../core/secrets/secret.ts';
 import { type HostView, type Refuse, refuse } from '../../engine/step.ts';
 import type { ControlFile } from '../facts/control-file.ts';
 import { vaultFileTooLarge } from '../inventory/error-codes.ts';

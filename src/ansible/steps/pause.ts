@@ -1,4 +1,4 @@
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import { type Change, defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { argumentsOf, flag, text } from './arguments.ts';
 import { waits } from './waiting.ts';

@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import { type Static, Type } from '@sinclair/typebox';
-import { withHiddenParts } from '../../core/secret.ts';
+import { withHiddenParts } from '../../core/secrets/secret.ts';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import { splitWords } from '../../core/words.ts';
 import type { Run } from '../../engine/action.ts';

@@ -1,4 +1,4 @@
-import { reveal } from '../../core/secret.ts';
+import { reveal } from '../../core/secrets/secret.ts';
 import { defineStep } from '../../engine/step.ts';
 import { argumentsOf, secretText, text } from './arguments.ts';
 import { runAlways, shellScript } from './command-outcome.ts';

@@ -1,5 +1,5 @@
-import { armored, hasKeyId, keyIdOf, type PublicKey, publicKeysOf } from '../../core/openpgp.ts';
-import { withHiddenParts } from '../../core/secret.ts';
+import { armored, hasKeyId, keyIdOf, type PublicKey, publicKeysOf } from '../../core/archives/openpgp.ts';
+import { withHiddenParts } from '../../core/secrets/secret.ts';
 import { lines, sh } from '../../core/shell.ts';
 import { listed } from '../../core/words.ts';
 import { ask, type Fact } from '../../engine/fact.ts';

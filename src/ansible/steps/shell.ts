@@ -1,4 +1,4 @@
-import { reveal } from '../../core/secret.ts';
+import { reveal } from '../../core/secrets/secret.ts';
 import { dangerOfScript } from '../../engine/approval/detect-dangers.ts';
 import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import { type Change, defineStep } from '../../engine/step.ts';

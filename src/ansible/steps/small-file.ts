@@ -1,4 +1,4 @@
-import { withHiddenParts } from '../../core/secret.ts';
+import { withHiddenParts } from '../../core/secrets/secret.ts';
 import { lines, raw, type ShellScript, sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import type { Fact } from '../../engine/fact.ts';

@@ -1,6 +1,6 @@
 import { basename } from 'node:path';
 import { expandPath } from '../../core/local-system.ts';
-import { reveal, Secret } from '../../core/secret.ts';
+import { reveal, Secret } from '../../core/secrets/secret.ts';
 import { decodeWhole, NotText } from '../../core/user-text.ts';
 import { askControl } from '../../engine/fact.ts';
 import { defineStep, refuse } from '../../engine/step.ts';

@@ -1,6 +1,6 @@
 import type { Static } from '@sinclair/typebox';
 import { orElse } from '../../core/or-else.ts';
-import { jsonOf, reveal, Secret } from '../../core/secret.ts';
+import { jsonOf, reveal, Secret } from '../../core/secrets/secret.ts';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import { readJson } from '../../core/whole-number.ts';

@@ -1,4 +1,4 @@
-import { reveal } from '../../core/secret.ts';
+import { reveal } from '../../core/secrets/secret.ts';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import { flag, type Given, secretText, text, whole } from './arguments.ts';
 

@@ -1,5 +1,5 @@
 import type { Static } from '@sinclair/typebox';
-import { reveal } from '../../core/secret.ts';
+import { reveal } from '../../core/secrets/secret.ts';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import { dangerSubject } from '../../engine/danger.ts';
 import { ask } from '../../engine/fact.ts';

@@ -1,6 +1,6 @@
 import type { Static, TProperties } from '@sinclair/typebox';
 import { IniError, parseIni } from '../../core/ini.ts';
-import { type Secret, withHiddenParts } from '../../core/secret.ts';
+import { type Secret, withHiddenParts } from '../../core/secrets/secret.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { noContent, noFile, touchesOfPath } from '../facts/file.ts';
 import { argumentsOf, choice, flag, list, path, text } from './arguments.ts';

@@ -1,6 +1,6 @@
 import type { Static } from '@sinclair/typebox';
 import { IniError, parseIni } from '../../core/ini.ts';
-import { withHiddenParts } from '../../core/secret.ts';
+import { withHiddenParts } from '../../core/secrets/secret.ts';
 import { lines, sh } from '../../core/shell.ts';
 import { truthOf } from '../../core/truth.ts';
 import { decodeText } from '../../core/user-text.ts';

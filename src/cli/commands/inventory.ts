@@ -2,7 +2,7 @@ import { stringify } from 'yaml';
 import { hostVariables, inventoryGraph, inventoryList } from '../../ansible/inventory/render.ts';
 import { usageError } from '../../core/errors.ts';
 import { nearest } from '../../core/nearest.ts';
-import { withSecretsAs } from '../../core/secret.ts';
+import { withSecretsAs } from '../../core/secrets/secret.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import { visible } from '../../core/terminal-text.ts';
 import type { Host } from '../../engine/fleet.ts';

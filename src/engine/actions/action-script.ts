@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import { randomBytes } from 'node:crypto';
-import { reveal } from '../../core/secret.ts';
+import { reveal } from '../../core/secrets/secret.ts';
 import { lines, raw, type ShellScript, sh } from '../../core/shell.ts';
 import { bytesOf } from '../../core/user-text.ts';
 import type { Action, Remove, Run, Write } from '../action.ts';

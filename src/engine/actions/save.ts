@@ -18,7 +18,7 @@ import { FleetError, usageError } from '../../core/errors.ts';
 import { excludeFromGit } from '../../core/git-exclude.ts';
 import { replaceFile } from '../../core/local-system.ts';
 import { removeAtExit } from '../../core/remove-at-exit.ts';
-import { reveal, Secret } from '../../core/secret.ts';
+import { reveal, Secret } from '../../core/secrets/secret.ts';
 import { makePrivateFolder } from '../../core/state-folder.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import { decodeWhole } from '../../core/user-text.ts';

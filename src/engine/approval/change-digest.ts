@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
-import { maskSecretArguments } from '../../core/given-secrets.ts';
-import type { Digests } from '../../core/keyed-digest.ts';
-import { reveal, Secret, withHiddenParts } from '../../core/secret.ts';
+import { maskSecretArguments } from '../../core/secrets/given-secrets.ts';
+import type { Digests } from '../../core/secrets/keyed-digest.ts';
+import { reveal, Secret, withHiddenParts } from '../../core/secrets/secret.ts';
 import { type Action, isPreparation } from '../action.ts';
 import { describeAction } from '../actions/action-text.ts';
 import type { Task } from '../play.ts';

@@ -1,4 +1,4 @@
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import { type Action, isDescribed, isPreparation } from '../action.ts';
 import { describeAction } from '../actions/action-text.ts';
 import { type Danger, type DangerKind, type DangerSubject, dangerSubject } from '../danger.ts';

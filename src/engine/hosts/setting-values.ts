@@ -1,7 +1,7 @@
 import { stringify } from 'yaml';
 import { mapLeaves } from '../../core/dict.ts';
 import { usageError } from '../../core/errors.ts';
-import { Secret, withSecretsRevealed } from '../../core/secret.ts';
+import { Secret, withSecretsRevealed } from '../../core/secrets/secret.ts';
 import { truthOf } from '../../core/truth.ts';
 import { commaParts } from '../../core/words.ts';
 import type { Host } from '../fleet.ts';

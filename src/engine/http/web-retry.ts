@@ -1,6 +1,6 @@
 import { FleetError } from '../../core/errors.ts';
 import { retry } from '../../core/retry.ts';
-import { withHiddenParts } from '../../core/secret.ts';
+import { withHiddenParts } from '../../core/secrets/secret.ts';
 import { downloadFailed } from './error-codes.ts';
 import { misreadEntry, proxyFor, type WebProxy } from './proxy.ts';
 import { HttpStatusError, webFailureOf } from './web-failure.ts';

@@ -1,4 +1,4 @@
-import type { Redactor } from '../../core/secret.ts';
+import type { Redactor } from '../../core/secrets/secret.ts';
 import type { StampedEvent } from '../event.ts';
 import type { OpenConnection } from '../hosts/sessions.ts';
 import type { Play } from '../play.ts';

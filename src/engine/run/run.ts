@@ -1,6 +1,6 @@
 import { asFleetErrors, type FleetError, usageError } from '../../core/errors.ts';
 import { kept, oncePer } from '../../core/once-per.ts';
-import { secretsIn } from '../../core/secret.ts';
+import { secretsIn } from '../../core/secrets/secret.ts';
 import type { Approval } from '../approval/approval.ts';
 import { type EmitEvent, type Event, originOf, type StampedEvent } from '../event.ts';
 import { newRunId } from '../events/run-id.ts';

@@ -1,5 +1,5 @@
 import { isDict } from '../../core/dict.ts';
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import { keepingFloats } from '../../core/whole-float.ts';
 import { UnsafeText } from '../written-value.ts';
 

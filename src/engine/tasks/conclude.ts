@@ -1,8 +1,8 @@
 import type { ErrorCode } from '../../core/declare-error.ts';
 import { FleetError } from '../../core/errors.ts';
-import { withSecretArgumentsMasked } from '../../core/given-secrets.ts';
 import { orElse } from '../../core/or-else.ts';
-import { isSecretName, MASK } from '../../core/secret-places.ts';
+import { withSecretArgumentsMasked } from '../../core/secrets/given-secrets.ts';
+import { isSecretName, MASK } from '../../core/secrets/secret-places.ts';
 import type { Outcome } from '../actions/perform.ts';
 import type { TaskStatus } from '../event.ts';
 import type { Variables } from '../fleet.ts';

@@ -1,6 +1,6 @@
 import { oncePer } from '../../core/once-per.ts';
 import { orElse } from '../../core/or-else.ts';
-import { Secret, secretsIn } from '../../core/secret.ts';
+import { Secret, secretsIn } from '../../core/secrets/secret.ts';
 import { SharedResults } from '../../core/shared-results.ts';
 import { withFloats } from '../../core/whole-float.ts';
 import { ask, type Queries, withCorrections } from '../fact.ts';

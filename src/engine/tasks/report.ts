@@ -1,6 +1,6 @@
 import type { FleetError } from '../../core/errors.ts';
-import { maskSecretArguments } from '../../core/given-secrets.ts';
-import { type Origin, withHiddenParts } from '../../core/secret.ts';
+import { maskSecretArguments } from '../../core/secrets/given-secrets.ts';
+import { type Origin, withHiddenParts } from '../../core/secrets/secret.ts';
 import { dataDeletedBy } from '../action.ts';
 import { describeAction } from '../actions/action-text.ts';
 import { changeDigests } from '../approval/change-digest.ts';

@@ -1,6 +1,6 @@
 import type { FleetError } from '../../core/errors.ts';
-import type { Digests } from '../../core/keyed-digest.ts';
-import type { Secret } from '../../core/secret.ts';
+import type { Digests } from '../../core/secrets/keyed-digest.ts';
+import type { Secret } from '../../core/secrets/secret.ts';
 import type { Approval } from '../approval/approval.ts';
 import type { SummarizeChange } from '../change-summary.ts';
 import type { EmitEvent } from '../event.ts';

@@ -1,6 +1,6 @@
 import { isDict } from '../../core/dict.ts';
 import { oncePer } from '../../core/once-per.ts';
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import type { Variables } from '../fleet.ts';
 import { type DynamicInclude, type Task, writtenTask } from '../play.ts';
 

@@ -3,7 +3,7 @@ import { machineOf } from '../../clusters/shared-machines.ts';
 import type { ErrorCode } from '../../core/declare-error.ts';
 import type { Problem } from '../../core/errors.ts';
 import { version } from '../../core/fleet-version.ts';
-import { KeyedDigests } from '../../core/keyed-digest.ts';
+import { KeyedDigests } from '../../core/secrets/keyed-digest.ts';
 import { type Decision, decisionsOf } from '../../engine/approval/decisions.ts';
 import type { StampedEvent } from '../../engine/event.ts';
 import { problemIn, type ShownProblem } from '../../engine/events/event-error.ts';

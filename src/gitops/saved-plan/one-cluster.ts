@@ -1,5 +1,5 @@
 import { FleetError } from '../../core/errors.ts';
-import { type Digests, newSalt } from '../../core/keyed-digest.ts';
+import { type Digests, newSalt } from '../../core/secrets/keyed-digest.ts';
 import { oneLine } from '../../core/wording.ts';
 import { decisionsOf } from '../../engine/approval/decisions.ts';
 import type { StampedEvent } from '../../engine/event.ts';

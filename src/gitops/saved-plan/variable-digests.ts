@@ -1,6 +1,6 @@
 import { controlPaths, writtenSetting } from '../../clusters/inputs.ts';
-import type { Digests } from '../../core/keyed-digest.ts';
-import { secretsIn, withSecretsAs, withSecretsRevealed } from '../../core/secret.ts';
+import type { Digests } from '../../core/secrets/keyed-digest.ts';
+import { secretsIn, withSecretsAs, withSecretsRevealed } from '../../core/secrets/secret.ts';
 import { jsonText } from '../../core/whole-number.ts';
 import { allVariables } from '../../k3s/inventory/variables.ts';
 import type { ClusterRun } from '../../k3s/operation/cluster-run.ts';

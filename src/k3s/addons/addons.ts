@@ -12,9 +12,9 @@ import { isListed, type NotRunning, notRunningIn } from '../health/not-running.t
 import { companions } from '../host/companions.ts';
 import { inputOf } from '../inventory/operation-inputs.ts';
 import { importFacts, importsInCluster } from '../node/import-watch.ts';
-import { k3sStep } from '../node/k3s-step.ts';
-import { k3sNode } from '../node/node.ts';
 import { servesApi, usesCustomCni } from '../node/readiness.ts';
+import { k3sStep } from '../node-view/k3s-step.ts';
+import { k3sNode } from '../node-view/node.ts';
 import { addonsNotRunning } from './error-codes.ts';
 
 const args = argumentsOf([], {

@@ -6,7 +6,7 @@ import { readFact } from '../../engine/combined-facts.ts';
 import type { ApiFact, Fact } from '../../engine/fact.ts';
 import { lastError } from '../facts/last-error.ts';
 import { writtenRecord } from '../facts/written-files.ts';
-import type { K3sNodeView } from '../node/node.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
 import { addonOf, componentNames, disabledComponents } from '../rules/addons.ts';
 import { type Protection, protecting, protectionOf, SentWrites } from './protect-objects.ts';
 

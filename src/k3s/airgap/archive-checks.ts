@@ -9,7 +9,7 @@ import {
   misnamedImagesIn,
 } from '../facts/airgap-folder.ts';
 import type { ImageArchive } from '../facts/images.ts';
-import type { K3sNodeView } from '../node/node.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
 import { type K3sArch, k3sArchitectures } from '../rules/version.ts';
 import type { ArchiveDefect } from './archive-defect.ts';
 import {

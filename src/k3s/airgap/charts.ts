@@ -3,10 +3,10 @@ import { ask, askControl } from '../../engine/fact.ts';
 import { change, type HostView, unchanged } from '../../engine/step.ts';
 import { baseName, chartsIn } from '../facts/airgap-folder.ts';
 import { airgapInspection, nothingInspected } from '../facts/airgap-inspection.ts';
-import { k3sNode } from '../node/node.ts';
-import { nodeStep } from '../node/node-step.ts';
-import { askAirgapFolder } from '../node/queries.ts';
 import { makeFolder } from '../node/root-files.ts';
+import { k3sNode } from '../node-view/node.ts';
+import { nodeStep } from '../node-view/node-step.ts';
+import { askAirgapFolder } from '../node-view/queries.ts';
 import { uploadAction, withSums } from './needs.ts';
 
 /**

@@ -5,9 +5,10 @@ import { type AirgapInspection, airgapInspection } from '../facts/airgap-inspect
 import { desiredRelease } from '../facts/release.ts';
 import { isAlreadyProvided } from '../facts/techno-tim-services.ts';
 import { airgapManifests, localManifests } from '../manifests/facts/local-manifests.ts';
-import { type K3sNodeView, k3sNode } from '../node/node.ts';
+import { k3sNode } from '../node-view/node.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
+import { parseImageName } from '../registries/rules/image-name.ts';
 import { configOf } from '../rules/config-text.ts';
-import { parseImageName } from '../rules/image-name.ts';
 import type { K3sArch } from '../rules/version.ts';
 import { type ClusterNeeds, chartLabel, clusterNeeds, type DesiredImage } from './desired-images.ts';
 import { type ArchiveContents, isAmong, namesOf } from './facts/archived-images.ts';

@@ -1,4 +1,4 @@
-import { reveal, type Secret, withSecretsAs } from '../../core/secret.ts';
+import { reveal, type Secret, withSecretsAs } from '../../core/secrets/secret.ts';
 import type { HostView } from '../../engine/step.ts';
 import { type ChartFiles, chartFiles, unreadable } from '../charts/chart-files.ts';
 import { valuesOf } from '../charts/chart-values.ts';

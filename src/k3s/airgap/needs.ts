@@ -23,9 +23,9 @@ import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
 import { type ImageArchives, imageArchives, imagesFolderIn } from '../facts/images.ts';
 import type { SelinuxPolicy } from '../host/facts/selinux-policy.ts';
 import { hasPolicyPackage, installerOf } from '../host/selinux-obstacles.ts';
-import type { K3sNodeView } from '../node/node.ts';
-import { askAirgapFolder, askRelease } from '../node/queries.ts';
 import { transferOptions } from '../node/upload-options.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
+import { askAirgapFolder, askRelease } from '../node-view/queries.ts';
 import { selinuxTarget } from '../rules/selinux-source.ts';
 import {
   binaryName,

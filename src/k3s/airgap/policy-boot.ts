@@ -3,7 +3,7 @@ import { ask } from '../../engine/fact.ts';
 import { change, refuse, unchanged } from '../../engine/step.ts';
 import { selinuxPolicy, withLoaded } from '../host/facts/selinux-policy.ts';
 import { rebootTimeout } from '../host/reboot-timeout.ts';
-import { k3sStep } from '../node/k3s-step.ts';
+import { k3sStep } from '../node-view/k3s-step.ts';
 import { policyReboot, rebootForPolicy, transactionalProblem } from './selinux.ts';
 
 const args = argumentsOf([], {

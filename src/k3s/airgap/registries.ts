@@ -1,6 +1,6 @@
 import { asDict, type Dict } from '../../core/dict.ts';
-import type { K3sNodeView } from '../node/node.ts';
-import { k3sSetting } from '../node/written-settings.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
+import { k3sSetting } from '../node-view/written-settings.ts';
 import { configOf } from '../rules/config-text.ts';
 
 /**

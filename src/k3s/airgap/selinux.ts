@@ -20,9 +20,9 @@ import {
 import { rebootDeadlineMs, rebootTimeout } from '../host/reboot-timeout.ts';
 import { loadActions, planLoading, touchedByPolicy } from '../host/selinux-modules.ts';
 import { hasPolicyPackage, installerOf, readOnlyNotice, withoutPolicy } from '../host/selinux-obstacles.ts';
-import { k3sStep } from '../node/k3s-step.ts';
-import { k3sNode } from '../node/node.ts';
-import { askAirgapFolder } from '../node/queries.ts';
+import { k3sStep } from '../node-view/k3s-step.ts';
+import { k3sNode } from '../node-view/node.ts';
+import { askAirgapFolder } from '../node-view/queries.ts';
 import { type SystemNames, selinuxTarget } from '../rules/selinux-source.ts';
 
 const args = argumentsOf([], {

@@ -26,12 +26,14 @@ import {
   vipLoadedMarker,
   vipService,
 } from '../facts/keepalived.ts';
-import { writtenNetworkOf } from '../node/addresses.ts';
-import { k3sStep } from '../node/k3s-step.ts';
-import { addressOf, type K3sNodeView, k3sNode } from '../node/node.ts';
+import { addressOf } from '../inventory/server-addresses.ts';
+import { writtenNetworkOf } from '../network/addresses.ts';
+import { normalAddresses } from '../network/rules/cidr.ts';
 import { makeFolder, rootFile } from '../node/root-files.ts';
 import { restoreLabels } from '../node/selinux-labels.ts';
-import { normalAddresses } from '../rules/cidr.ts';
+import { k3sStep } from '../node-view/k3s-step.ts';
+import { k3sNode } from '../node-view/node.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
 import { vipManagedByKubeVip } from './error-codes.ts';
 import { type VipNetwork, vipNetwork } from './facts/vip-network.ts';
 import {

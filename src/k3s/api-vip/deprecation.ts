@@ -4,7 +4,7 @@ import { lines, quote, raw } from '../../core/shell.ts';
 import { dangerSubject } from '../../engine/danger.ts';
 import { ask, type Queries } from '../../engine/fact.ts';
 import { change, type Plan, unchanged } from '../../engine/step.ts';
-import { nodeStep } from '../node/node-step.ts';
+import { nodeStep } from '../node-view/node-step.ts';
 import { vipNotDeprecated } from './error-codes.ts';
 import { type PreferredVip, preferredVips } from './facts/preferred-vips.ts';
 import { deprecation } from './keepalived-files.ts';

@@ -5,8 +5,8 @@ import { ask, askStable, type Queries } from '../../engine/fact.ts';
 import { type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type VipService, vipService } from '../facts/keepalived.ts';
 import { planRequiredPackages } from '../host/required-packages.ts';
-import { nodeStep } from '../node/node-step.ts';
-import { normalAddresses } from '../rules/cidr.ts';
+import { normalAddresses } from '../network/rules/cidr.ts';
+import { nodeStep } from '../node-view/node-step.ts';
 import { type VipNetwork, vipNetwork } from './facts/vip-network.ts';
 
 interface Observed {

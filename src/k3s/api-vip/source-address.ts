@@ -1,5 +1,5 @@
 import { contains, parseNetwork } from '../../core/ip.ts';
-import { normalAddresses } from '../rules/cidr.ts';
+import { normalAddresses } from '../network/rules/cidr.ts';
 import type { NetworkAddress } from './facts/vip-network.ts';
 
 /**

@@ -2,8 +2,8 @@ import { waitUntil } from '../../engine/action.ts';
 import { askEach } from '../../engine/fact.ts';
 import { hostless } from '../../engine/phrase.ts';
 import { change, type Plan, refuseWith, unchanged } from '../../engine/step.ts';
-import { virtualAddresses } from '../node/api-address.ts';
-import { nodeStep } from '../node/node-step.ts';
+import { virtualAddresses } from '../inventory/server-addresses.ts';
+import { nodeStep } from '../node-view/node-step.ts';
 import { vipOnSeveralServers } from './error-codes.ts';
 import { heldApiVips, vipResponders } from './facts/api-vip.ts';
 

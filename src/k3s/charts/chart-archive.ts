@@ -1,8 +1,8 @@
 import { isUtf8 } from 'node:buffer';
 import { crc32 } from 'node:zlib';
 import type { ControlFile } from '../../ansible/facts/control-file.ts';
+import { tarEnd, tarHeader, tarPadding } from '../../core/archives/tar.ts';
 import { type FleetError, usageError } from '../../core/errors.ts';
-import { tarEnd, tarHeader, tarPadding } from '../../core/tar.ts';
 import { packedChartProblem } from '../facts/packed-chart.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
 import { readGoYaml } from '../rules/config-yaml.ts';

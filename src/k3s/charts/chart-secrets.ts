@@ -1,4 +1,4 @@
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import { apiPath } from '../../kubernetes/api-object.ts';
 import { type ApiWrite, create, deletion, replace } from '../../kubernetes/api-write.ts';
 import type { SecretData } from './desired-chart.ts';

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { dumpYaml } from '../../ansible/jinja/yaml.ts';
 import { isDict } from '../../core/dict.ts';
-import { withSecretsAs } from '../../core/secret.ts';
+import { withSecretsAs } from '../../core/secrets/secret.ts';
 import type { Diff } from '../../engine/step.ts';
 import { mergedValues, type Values } from '../inventory/charts/merged-values.ts';
 import { readGoYaml } from '../rules/config-yaml.ts';

@@ -3,7 +3,7 @@ import { withSecretPlaces } from '../../ansible/jinja/secretly.ts';
 import { withKnownCause } from '../../ansible/jinja/yaml-finding.ts';
 import { isDict } from '../../core/dict.ts';
 import { usageError } from '../../core/errors.ts';
-import { Secret, secretsIn, withSecretsRevealed } from '../../core/secret.ts';
+import { Secret, secretsIn, withSecretsRevealed } from '../../core/secrets/secret.ts';
 import type { HostView } from '../../engine/step.ts';
 import type { Chart, ChartCluster } from '../inventory/charts/chart.ts';
 import { mergedValues, type Values } from '../inventory/charts/merged-values.ts';

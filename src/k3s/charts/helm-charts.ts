@@ -1,5 +1,5 @@
 import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
-import { secretsIn } from '../../core/secret.ts';
+import { secretsIn } from '../../core/secrets/secret.ts';
 import { ask, askControl } from '../../engine/fact.ts';
 import { hostless } from '../../engine/phrase.ts';
 import {
@@ -17,10 +17,10 @@ import type { Chart } from '../inventory/charts/chart.ts';
 import { isOfTechnoTim } from '../inventory/techno-tim/values.ts';
 import { firstServerOf } from '../node/cluster-nodes.ts';
 import { importsInCluster } from '../node/import-watch.ts';
-import { k3sStep } from '../node/k3s-step.ts';
-import { k3sNode } from '../node/node.ts';
-import { askAirgapFolder } from '../node/queries.ts';
-import { k3sSetting } from '../node/written-settings.ts';
+import { k3sStep } from '../node-view/k3s-step.ts';
+import { k3sNode } from '../node-view/node.ts';
+import { askAirgapFolder } from '../node-view/queries.ts';
+import { k3sSetting } from '../node-view/written-settings.ts';
 import { type ChartFiles, chartFiles } from './chart-files.ts';
 import { chartTakenRefusal, secretsRefused } from './chart-refusals.ts';
 import { planRemovals } from './chart-removal.ts';

@@ -6,10 +6,10 @@ import { chartConflict } from '../inventory/charts/error-codes.ts';
 import { bootstrapProblem } from '../inventory/charts/known/network-plugin.ts';
 import type { ChartProblem } from '../inventory/charts/known/problems.ts';
 import { answeringServer, type NodesByServer } from '../node/cluster-nodes.ts';
-import type { K3sNodeView } from '../node/node.ts';
-import { askServersData } from '../node/queries.ts';
 import { reportedSettings } from '../node/running-process.ts';
-import { k3sSetting } from '../node/written-settings.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
+import { askServersData } from '../node-view/queries.ts';
+import { k3sSetting } from '../node-view/written-settings.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
 
 /** Turns the inventory's warning about `bootstrap` into a refusal, unless the network plugin runs already. */

@@ -8,7 +8,7 @@ import { SOPS_EXTENSIONS, YAML_EXTENSIONS } from '../../ansible/inventory/vars-f
 import { patternsIn, patternsOf } from '../../ansible/playbook/playbook-folder.ts';
 import { expandHome, portablePath } from '../../core/local-system.ts';
 import { ifReadable } from '../../core/or-else.ts';
-import { withSecretsRevealed } from '../../core/secret.ts';
+import { withSecretsRevealed } from '../../core/secrets/secret.ts';
 import type { Cluster } from '../inventory/cluster.ts';
 import { allVariables } from '../inventory/variables.ts';
 import type { ChangedFiles } from './changed-files.ts';

@@ -1,6 +1,6 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { unescape as unescapeName } from 'node:querystring';
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import type { ApiFact, ControlFact } from '../../engine/fact.ts';
 import { type ApiObject, apiPath } from '../../kubernetes/api-object.ts';
 

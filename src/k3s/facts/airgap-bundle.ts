@@ -3,7 +3,7 @@ import { FleetError } from '../../core/errors.ts';
 import { fleetPlatforms } from '../../core/fleet-file.ts';
 import { ifReadable } from '../../core/or-else.ts';
 import { whyFailed } from '../../core/system-failure.ts';
-import { parseImageName } from '../rules/image-name.ts';
+import { parseImageName } from '../registries/rules/image-name.ts';
 import { selinuxTargets } from '../rules/selinux-source.ts';
 import { parseVersion } from '../rules/version.ts';
 import { bundleIndexInvalid } from './error-codes.ts';

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
+import { rpmProblem } from '../../core/archives/rpm-package.ts';
 import { headOf, placeholderProblem } from '../../core/placeholder-file.ts';
-import { rpmProblem } from '../../core/rpm-package.ts';
 import { cachedStringsIn } from '../../engine/transfer/local-file.ts';
 import { type AirgapFile, chartsIn, isBinary, isInstallScript } from './airgap-folder.ts';
 import { maxChartBytes, packedChartProblem } from './packed-chart.ts';

@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { Compression } from '../../core/archives/unpacked.ts';
 import { FleetError } from '../../core/errors.ts';
-import type { Compression } from '../../core/unpacked.ts';
 import type { ControlFact } from '../../engine/fact.ts';
 import { isManifest } from '../rules/addons.ts';
 import type { SelinuxTarget } from '../rules/selinux-source.ts';

@@ -1,13 +1,13 @@
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import { raw, sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
-import { execStartCommand, openRcCommand } from '../rules/command-line.ts';
-import { parseEnvFile, shellAssignments } from '../rules/env-file.ts';
-import { hasStandardEnvironment, type UnitFile } from '../rules/merged-unit.ts';
 import { formerAgentUnit, type Role, uninstallPath, unitName } from '../rules/paths.ts';
-import { editedAssignments, editedDirectives } from '../rules/unit-edits.ts';
-import { directivesIn, hasMalformedHeader } from '../rules/unit-syntax.ts';
-import { printUnitFiles, unitFilesIn } from './unit-files.ts';
+import { execStartCommand, openRcCommand } from '../systemd/command-line.ts';
+import { parseEnvFile, shellAssignments } from '../systemd/env-file.ts';
+import { hasStandardEnvironment, type UnitFile } from '../systemd/merged-unit.ts';
+import { editedAssignments, editedDirectives } from '../systemd/unit-edits.ts';
+import { printUnitFiles, unitFilesIn } from '../systemd/unit-files.ts';
+import { directivesIn, hasMalformedHeader } from '../systemd/unit-syntax.ts';
 
 /** The files that the install script writes on a node, in their current state. */
 export interface Installation {

@@ -1,7 +1,7 @@
 import { linesOf } from '../../ansible/facts/answer-lines.ts';
 import { isDict } from '../../core/dict.ts';
 import { cacheByString } from '../../core/once-per.ts';
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
 import { parseJson } from '../../kubernetes/api-object.ts';
 import { clusterRecordPath, configFolder, configPath } from '../rules/paths.ts';

@@ -8,9 +8,10 @@ import { type K3sNodes, k3sNodes } from '../facts/nodes.ts';
 import { type PinnedVolume, pinnedVolumes } from '../facts/pinned-volumes.ts';
 import { companions } from '../host/companions.ts';
 import { inputOf } from '../inventory/operation-inputs.ts';
-import { k3sStep } from '../node/k3s-step.ts';
-import { type K3sNodeView, k3sNode, observedNodeName } from '../node/node.ts';
 import { servesApi } from '../node/readiness.ts';
+import { k3sStep } from '../node-view/k3s-step.ts';
+import { k3sNode, observedNodeName } from '../node-view/node.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
 import { volumeDataMissing } from './error-codes.ts';
 import { expectedVolumes, type LostVolume, lostAmong, missingPathFacts } from './lost-volumes.ts';
 

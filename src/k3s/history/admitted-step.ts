@@ -1,6 +1,6 @@
 import { type AnyStep, refuseWith, unchanged } from '../../engine/step.ts';
-import { nodeStep } from '../node/node-step.ts';
 import { askIdentities } from '../node/record-writes.ts';
+import { nodeStep } from '../node-view/node-step.ts';
 import { identifyCluster } from '../planner/cluster-identity.ts';
 import { admission, type ConditionName, conditionsOf } from './operation-table.ts';
 

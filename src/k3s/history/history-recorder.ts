@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
 import { FleetError, type Problem } from '../../core/errors.ts';
 import { userName } from '../../core/local-system.ts';
-import type { Redactor, Secret } from '../../core/secret.ts';
+import type { Redactor, Secret } from '../../core/secrets/secret.ts';
 import { type Approval, notPlanned } from '../../engine/approval/approval.ts';
 import { originOf } from '../../engine/event.ts';
 import type { AnyFact } from '../../engine/fact.ts';

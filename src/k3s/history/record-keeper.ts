@@ -1,5 +1,5 @@
 import { FleetError, type Problem } from '../../core/errors.ts';
-import type { Secret } from '../../core/secret.ts';
+import type { Secret } from '../../core/secrets/secret.ts';
 import type { AnyFact } from '../../engine/fact.ts';
 import type { RolloutRun } from '../../engine/waves.ts';
 import type { ServerIdentity } from '../facts/server-identity.ts';

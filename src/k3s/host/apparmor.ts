@@ -8,7 +8,7 @@ import {
 } from '../../ansible/facts/package.ts';
 import { askStable } from '../../engine/fact.ts';
 import { type Plan, refuse, unchanged } from '../../engine/step.ts';
-import { k3sStep } from '../node/k3s-step.ts';
+import { k3sStep } from '../node-view/k3s-step.ts';
 import { planRequiredPackages } from './required-packages.ts';
 
 /** The package that contains `apparmor_parser`. The RHEL family has none, because it uses SELinux. */

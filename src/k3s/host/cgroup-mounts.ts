@@ -7,7 +7,7 @@ import { sh } from '../../core/shell.ts';
 import { dangerSubject } from '../../engine/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, type Plan, unchanged } from '../../engine/step.ts';
-import { k3sStep } from '../node/k3s-step.ts';
+import { k3sStep } from '../node-view/k3s-step.ts';
 import { type CgroupBoot, cgroupBoot } from './facts/cgroup-boot.ts';
 
 const args = argumentsOf([], {

@@ -11,7 +11,7 @@ import { change, type Plan, unchanged } from '../../engine/step.ts';
 import { airgapFolder, installScriptIn } from '../facts/airgap-folder.ts';
 import { installScript } from '../facts/install-script.ts';
 import { type NodeSettings, settingsOf } from '../inventory/settings.ts';
-import { k3sStep } from '../node/k3s-step.ts';
+import { k3sStep } from '../node-view/k3s-step.ts';
 import { officialInstallUrl } from '../rules/paths.ts';
 import { cloudRoutesRemain } from './error-codes.ts';
 

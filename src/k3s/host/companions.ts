@@ -3,7 +3,7 @@ import { type AnyFact, askEach, type EachQuery } from '../../engine/fact.ts';
 import type { Host } from '../../engine/fleet.ts';
 import type { HostView } from '../../engine/step.ts';
 import type { Cluster } from '../inventory/cluster.ts';
-import { k3sNode } from '../node/node.ts';
+import { k3sNode } from '../node-view/node.ts';
 
 /** The cluster's nodes in the current play, including this host. Hosts that `--limit` excludes are not queried. */
 export function companions(host: HostView): readonly Host[] {

@@ -5,21 +5,23 @@ import type { Fleet, Host } from '../../engine/fleet.ts';
 import { type HostView, type Plan, viewOf } from '../../engine/step.ts';
 import { hasChart } from '../inventory/charts/known/has-chart.ts';
 import type { Cluster } from '../inventory/cluster.ts';
+import { virtualAddresses } from '../inventory/server-addresses.ts';
 import { defaultOf } from '../inventory/variables.ts';
+import { keptPort, listenPortOf, mayHaveKeptPort } from '../network/api-address.ts';
 import { backendIn } from '../network/node-networks.ts';
-import { keptPort, listenPortOf, mayHaveKeptPort, virtualAddresses } from '../node/api-address.ts';
-import { clusterCharts } from '../node/cluster-charts.ts';
-import { type K3sNodeView, k3sNode } from '../node/node.ts';
-import { writtenAddresses } from '../node/node-owner.ts';
-import { k3sSetting, writtenSettings } from '../node/written-settings.ts';
-import { normalAddresses } from '../rules/cidr.ts';
+import { normalAddresses } from '../network/rules/cidr.ts';
 import {
   defaultNetworks,
   normalNetwork,
   type Opening,
   openingsOf,
   portText,
-} from '../rules/network-needs.ts';
+} from '../network/rules/network-needs.ts';
+import { writtenAddresses } from '../node/node-owner.ts';
+import { clusterCharts } from '../node-view/cluster-charts.ts';
+import { k3sNode } from '../node-view/node.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
+import { k3sSetting, writtenSettings } from '../node-view/written-settings.ts';
 
 /** What the firewall of one node must allow, with addresses instead of names. */
 export interface FirewallNeeds {

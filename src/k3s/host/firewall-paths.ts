@@ -1,10 +1,10 @@
 import { firstOf, formatAddress, type Network, parseNetwork } from '../../core/ip.ts';
 import type { Fleet, Host } from '../../engine/fleet.ts';
 import { viewOf } from '../../engine/step.ts';
-import { writtenNetworkOf } from '../node/addresses.ts';
-import { listenPortOf } from '../node/api-address.ts';
-import { k3sNode } from '../node/node.ts';
-import { k3sSetting } from '../node/written-settings.ts';
+import { writtenNetworkOf } from '../network/addresses.ts';
+import { listenPortOf } from '../network/api-address.ts';
+import { k3sNode } from '../node-view/node.ts';
+import { k3sSetting } from '../node-view/written-settings.ts';
 import {
   flannelBackendOf,
   knownOpenings,

@@ -12,11 +12,12 @@ import { type HostView, type Refuse, refuse, viewOf } from '../../engine/step.ts
 import { hasK3sUnit, type K3sFirewalld, k3sFirewalld, managedPrefix } from '../facts/firewall.ts';
 import { inputOf } from '../inventory/operation-inputs.ts';
 import { defaultOf } from '../inventory/variables.ts';
-import { isLoopback } from '../network/address-kinds.ts';
-import { loadBalancerOf } from '../node/api-address.ts';
-import { type K3sNodeView, k3sNode } from '../node/node.ts';
+import { loadBalancerOf } from '../network/api-address.ts';
+import { isLoopback } from '../network/rules/address-kinds.ts';
+import { containsNetwork } from '../network/rules/network-needs.ts';
 import { usesCustomCni } from '../node/readiness.ts';
-import { containsNetwork } from '../rules/network-needs.ts';
+import { k3sNode } from '../node-view/node.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
 import { type ClosedPaths, closedPaths, type Filter } from './facts/closed-paths.ts';
 import { fragmentPath, type K3sNftables, k3sNftables } from './facts/nftables.ts';
 import { type FirewallNeeds, type FirewallPart, firewallNeeds, needsOf } from './firewall-needs.ts';

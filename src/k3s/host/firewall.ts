@@ -14,9 +14,10 @@ import {
   ufwSupportsVrrp,
 } from '../facts/firewall.ts';
 import type { Cluster } from '../inventory/cluster.ts';
-import { askKeptPorts, virtualAddresses } from '../node/api-address.ts';
-import { k3sStep } from '../node/k3s-step.ts';
-import { k3sNode } from '../node/node.ts';
+import { virtualAddresses } from '../inventory/server-addresses.ts';
+import { askKeptPorts } from '../network/api-address.ts';
+import { k3sStep } from '../node-view/k3s-step.ts';
+import { k3sNode } from '../node-view/node.ts';
 import { fleetConfigPath } from '../rules/paths.ts';
 import { askNodes, companions } from './companions.ts';
 import { type FirewallPart, needsText } from './firewall-needs.ts';

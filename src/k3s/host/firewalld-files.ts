@@ -1,6 +1,6 @@
 import { isIPv6 } from 'node:net';
 import { firewalldFolder, type K3sFirewalld, managedPrefix } from '../facts/firewall.ts';
-import { containsNetwork, portText } from '../rules/network-needs.ts';
+import { containsNetwork, portText } from '../network/rules/network-needs.ts';
 import type { FirewallNeeds, ResolvedOpening } from './firewall-needs.ts';
 
 export const podsZone = `${managedPrefix}-pods`;

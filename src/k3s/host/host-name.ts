@@ -4,11 +4,12 @@ import { askStable, type Queries } from '../../engine/fact.ts';
 import { change, type Plan, type Refuse, refuse, unchanged } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
 import type { NodeIdentity } from '../facts/node-identity.ts';
-import { askConfigFiles } from '../node/host-settings.ts';
-import { k3sStep } from '../node/k3s-step.ts';
-import { type K3sNodeView, k3sNode, nodeNameOf } from '../node/node.ts';
-import { askIdentity, askInstallation, askService } from '../node/queries.ts';
 import { type NameFacts, nameToPin, pinNodeName } from '../node/registered-name.ts';
+import { askConfigFiles } from '../node-view/host-settings.ts';
+import { k3sStep } from '../node-view/k3s-step.ts';
+import { k3sNode, nodeNameOf } from '../node-view/node.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
+import { askIdentity, askInstallation, askService } from '../node-view/queries.ts';
 import { nodeNameProblem } from '../rules/node-name.ts';
 
 const args = argumentsOf([], {

@@ -15,16 +15,23 @@ import {
   unchanged,
 } from '../../engine/step.ts';
 import { keepingAccess } from '../facts/file-access.ts';
+import { addressOf, sshAddressOf } from '../inventory/server-addresses.ts';
 import { defaultInterfaceFor } from '../network/address-config.ts';
-import { isRemoteIp } from '../network/address-kinds.ts';
+import {
+  askReports,
+  type NetworkReports,
+  networkAround,
+  nodeIn,
+  writtenNetwork,
+} from '../network/addresses.ts';
 import { interfaceWith } from '../network/choose-address.ts';
 import type { NodeNetwork } from '../network/cluster-network.ts';
 import type { NetworkReport } from '../network/facts/network-report.ts';
-import { askReports, type NetworkReports, networkAround, nodeIn, writtenNetwork } from '../node/addresses.ts';
-import { sshAddressOf } from '../node/api-address.ts';
-import { k3sStep } from '../node/k3s-step.ts';
-import { addressOf, type K3sNodeView, k3sNode } from '../node/node.ts';
+import { isRemoteIp } from '../network/rules/address-kinds.ts';
 import { rootFile } from '../node/root-files.ts';
+import { k3sStep } from '../node-view/k3s-step.ts';
+import { k3sNode } from '../node-view/node.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
 import { companions } from './companions.ts';
 import { hostsFileGenerated } from './error-codes.ts';
 import { type HostsTemplate, hostsTemplate } from './facts/hosts-template.ts';

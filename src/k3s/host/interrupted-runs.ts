@@ -6,7 +6,7 @@ import type { Action } from '../../engine/action.ts';
 import { ask } from '../../engine/fact.ts';
 import { lockDirectory } from '../../engine/locks/lock-files.ts';
 import { change, defineStep, unchanged } from '../../engine/step.ts';
-import { k3sNode } from '../node/node.ts';
+import { k3sNode } from '../node-view/node.ts';
 import { type Leftovers, leftovers } from './facts/interrupted-runs.ts';
 
 const args = argumentsOf([], {

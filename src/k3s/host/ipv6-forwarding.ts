@@ -8,8 +8,8 @@ import { sh } from '../../core/shell.ts';
 import { dangerSubject } from '../../engine/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { type Plan, unchanged } from '../../engine/step.ts';
-import { needsIpv6 } from '../node/cluster-networks.ts';
-import { k3sStep } from '../node/k3s-step.ts';
+import { needsIpv6 } from '../network/cluster-networks.ts';
+import { k3sStep } from '../node-view/k3s-step.ts';
 import { type Ipv6Forwarding, ipv6Forwarding } from './facts/ipv6-forwarding.ts';
 
 const args = argumentsOf([], {

@@ -13,8 +13,8 @@ import { sh } from '../../core/shell.ts';
 import { dangerSubject } from '../../engine/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { type Notice, type Plan, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
-import { needsIpv6 } from '../node/cluster-networks.ts';
-import { nodeStep } from '../node/node-step.ts';
+import { needsIpv6 } from '../network/cluster-networks.ts';
+import { nodeStep } from '../node-view/node-step.ts';
 import { ipv6DisabledAtBoot } from './error-codes.ts';
 import {
   type Ipv6Switches,

@@ -15,8 +15,8 @@ import { sh } from '../../core/shell.ts';
 import { ask, askStable } from '../../engine/fact.ts';
 import { change, type Notice, type Plan, unchanged, unchangedBut } from '../../engine/step.ts';
 import { type DifferingParameter, differingKernelParameters } from '../facts/kubelet-host.ts';
-import { askConfigFiles, type ConfigFiles, desiredSettings } from '../node/host-settings.ts';
-import { nodeStep } from '../node/node-step.ts';
+import { askConfigFiles, type ConfigFiles, desiredSettings } from '../node-view/host-settings.ts';
+import { nodeStep } from '../node-view/node-step.ts';
 import {
   type KernelParameter,
   kubeletKernelParameters,

@@ -8,9 +8,9 @@ import type { Action } from '../../engine/action.ts';
 import { ask, type Queries } from '../../engine/fact.ts';
 import { change, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { hasChart } from '../inventory/charts/known/has-chart.ts';
-import { clusterCharts } from '../node/cluster-charts.ts';
-import { nodeStep } from '../node/node-step.ts';
 import { makeFolder, rootFile } from '../node/root-files.ts';
+import { clusterCharts } from '../node-view/cluster-charts.ts';
+import { nodeStep } from '../node-view/node-step.ts';
 import { enableAndStart } from './time-sync.ts';
 
 interface Observed {

@@ -7,8 +7,8 @@ import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { change, refuse, unchanged } from '../../engine/step.ts';
 import { managedPrefix } from '../facts/firewall.ts';
+import { portText } from '../network/rules/network-needs.ts';
 import { makeFolder, rootFile } from '../node/root-files.ts';
-import { portText } from '../rules/network-needs.ts';
 import { type BaseChain, fragmentPath, type K3sNftables } from './facts/nftables.ts';
 import {
   type FirewallNeeds,

@@ -2,7 +2,7 @@ import type { Host } from '../../engine/fleet.ts';
 import type { InUse } from '../facts/in-use.ts';
 import type { NodeIdentity } from '../facts/node-identity.ts';
 import { settingOf } from '../inventory/variables.ts';
-import type { K3sNodeView } from '../node/node.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
 import { whyNotRename } from './host-name.ts';
 
 /** The host changes that the inventory enables in `prereq.yml`. Preflight checks must assume that these are applied. */

@@ -7,12 +7,12 @@ import { type ShellScript, sh } from '../../core/shell.ts';
 import { ask, askStable, type Fact } from '../../engine/fact.ts';
 import { change, type HostView, type Plan, unchanged } from '../../engine/step.ts';
 import { isInnerInterface } from '../facts/firewall.ts';
-import { clusterNetworks } from '../node/cluster-networks.ts';
-import { k3sStep } from '../node/k3s-step.ts';
-import { k3sNode } from '../node/node.ts';
+import { clusterNetworks } from '../network/cluster-networks.ts';
+import { cidrText } from '../network/rules/cidr.ts';
+import { networksOf } from '../network/rules/network-settings.ts';
 import { rootFile } from '../node/root-files.ts';
-import { cidrText } from '../rules/cidr.ts';
-import { networksOf } from '../rules/network-settings.ts';
+import { k3sStep } from '../node-view/k3s-step.ts';
+import { k3sNode } from '../node-view/node.ts';
 import {
   type Coverage,
   routeDevice,

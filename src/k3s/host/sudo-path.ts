@@ -4,7 +4,7 @@ import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
 import { fileTargetQueries, planFileWrite } from '../../ansible/steps/file-write.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, refuse, unchanged } from '../../engine/step.ts';
-import { k3sStep } from '../node/k3s-step.ts';
+import { k3sStep } from '../node-view/k3s-step.ts';
 
 const args = argumentsOf([], {
   state: choice(

@@ -7,7 +7,7 @@ import { type Action, waitUntil } from '../../engine/action.ts';
 import { ask, askEach, askStable, type Queries } from '../../engine/fact.ts';
 import { change, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { clockReading } from '../facts/clock-reading.ts';
-import { k3sStep } from '../node/k3s-step.ts';
+import { k3sStep } from '../node-view/k3s-step.ts';
 import { agreedTime, type ClockReading, clockError, differenceText } from '../rules/agreed-time.ts';
 import { askNodes, companions } from './companions.ts';
 import { planRequiredPackages } from './required-packages.ts';

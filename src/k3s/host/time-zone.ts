@@ -3,7 +3,7 @@ import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { timezoneStep } from '../../ansible/steps/timezone.ts';
 import { ask, type Queries } from '../../engine/fact.ts';
 import { type Plan, unchanged } from '../../engine/step.ts';
-import { k3sStep } from '../node/k3s-step.ts';
+import { k3sStep } from '../node-view/k3s-step.ts';
 
 const args = argumentsOf(['name'], {
   name: text('The time zone, for example Europe/Berlin. Empty: leaves the time zone unchanged.'),

@@ -4,7 +4,7 @@ import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { change, type Diff, unchanged } from '../../engine/step.ts';
 import { managedPrefix } from '../facts/firewall.ts';
-import { normalNetwork, portText } from '../rules/network-needs.ts';
+import { normalNetwork, portText } from '../network/rules/network-needs.ts';
 import type { FirewallNeeds, FirewallPart, ResolvedOpening } from './firewall-needs.ts';
 
 /** A rule of ufw, existing or desired. Without ports it applies to all ports. */

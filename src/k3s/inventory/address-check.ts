@@ -4,8 +4,8 @@ import { whyNotAnAddress } from '../../core/host-address.ts';
 import { ifReadable } from '../../core/or-else.ts';
 import { commaParts } from '../../core/words.ts';
 import { connectionSettingsOf } from '../../engine/hosts/connection-settings.ts';
-import { parseApiEndpoint } from '../rules/api-endpoint.ts';
-import { readCidr } from '../rules/cidr.ts';
+import { parseApiEndpoint } from '../network/rules/api-endpoint.ts';
+import { readCidr } from '../network/rules/cidr.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
 import { listErrors } from './entry-problems.ts';
 import {

@@ -2,7 +2,7 @@ import { isDict } from '../../core/dict.ts';
 import type { KnownDanger } from '../../engine/danger.ts';
 import type { Variables } from '../../engine/fleet.ts';
 import { asData } from '../../engine/tasks/as-data.ts';
-import type { RecoveryDecision } from '../rules/recovery-decision.ts';
+import type { RecoveryDecision } from '../restore/rules/recovery-decision.ts';
 import {
   type RestorePlan,
   type RestoreRequest,
@@ -10,7 +10,7 @@ import {
   restorePlan,
   type Source,
   type VersionChange,
-} from '../rules/restore-plan.ts';
+} from '../restore/rules/restore-plan.ts';
 import { clusterVariables } from './cluster-variables.ts';
 import {
   type InputValues,

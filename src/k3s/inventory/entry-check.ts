@@ -2,9 +2,9 @@ import type { DeclaredProblem } from '../../core/declare-error.ts';
 import { asDict } from '../../core/dict.ts';
 import type { FleetError } from '../../core/errors.ts';
 import { ifReadable } from '../../core/or-else.ts';
-import { withSecretsRevealed } from '../../core/secret.ts';
+import { withSecretsRevealed } from '../../core/secrets/secret.ts';
 import type { Host } from '../../engine/fleet.ts';
-import { splitAssignment } from '../rules/env-file.ts';
+import { splitAssignment } from '../systemd/env-file.ts';
 import { entryProblem, firstErrors, listErrors } from './entry-problems.ts';
 import {
   assignmentMalformed,

@@ -2,7 +2,7 @@ import { amended, type DeclaredProblem } from '../../core/declare-error.ts';
 import { isDict } from '../../core/dict.ts';
 import { FleetError } from '../../core/errors.ts';
 import { ifReadable } from '../../core/or-else.ts';
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import { commaParts } from '../../core/words.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { type EntryAddress, entryPosition } from './entry-position.ts';

@@ -8,7 +8,7 @@ import { readYaml } from '../../ansible/jinja/yaml-read.ts';
 import { asDict, isDict } from '../../core/dict.ts';
 import { FleetError } from '../../core/errors.ts';
 import type { PathKey } from '../../core/object-path.ts';
-import { Secret, withSecretsRevealed } from '../../core/secret.ts';
+import { Secret, withSecretsRevealed } from '../../core/secrets/secret.ts';
 import { jsonText } from '../../core/whole-number.ts';
 import { splitWords } from '../../core/words.ts';
 import type { Host } from '../../engine/fleet.ts';

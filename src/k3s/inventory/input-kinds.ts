@@ -1,5 +1,5 @@
 import { isDict } from '../../core/dict.ts';
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import type { Host, Variables } from '../../engine/fleet.ts';
 
 /** The types of inputs. With `fleet play` a value comes from `-e` or a playbook, where a word may stand for a list and a number for a text. */

@@ -2,22 +2,22 @@ import { isIP } from 'node:net';
 import { type Network, parseNetwork } from '../../core/ip.ts';
 import { ifReadable } from '../../core/or-else.ts';
 import { loginAndAddress } from '../../engine/hosts/connection-settings.ts';
-import { readApiVip } from '../rules/api-vip.ts';
-import { apiVipInClusterNetwork, apiVipOfNode } from '../rules/error-codes.ts';
+import { readApiVip } from '../network/rules/api-vip.ts';
 import {
   type NetworkSettings,
   networkFixText,
   networkSettings,
   networksOf,
-} from '../rules/network-settings.ts';
-import { networkProblems } from '../rules/networks.ts';
+} from '../network/rules/network-settings.ts';
+import { networkProblems } from '../network/rules/networks.ts';
 import {
   addressProblems,
   addressText,
   clashOf,
   type HostAddress,
   missingFamilies,
-} from '../rules/node-addresses.ts';
+} from '../network/rules/node-addresses.ts';
+import { apiVipInClusterNetwork, apiVipOfNode } from '../rules/error-codes.ts';
 import { parseVersion } from '../rules/version.ts';
 import { listErrors } from './entry-problems.ts';
 import { networkInvalid, nodeIpLacksFamily } from './error-codes.ts';

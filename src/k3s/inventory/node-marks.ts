@@ -1,7 +1,7 @@
 import type { DeclaredProblem } from '../../core/declare-error.ts';
 import { isDict } from '../../core/dict.ts';
 import type { FleetError } from '../../core/errors.ts';
-import { withSecretsAs } from '../../core/secret.ts';
+import { withSecretsAs } from '../../core/secrets/secret.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { labelProblem, taintProblem } from '../rules/mark-problems.ts';
 import { type NodeMarks, parseLabel, parseTaint, taintIdentity, writtenMarks } from '../rules/node-marks.ts';

@@ -1,8 +1,8 @@
 import type { DeclaredProblem } from '../../core/declare-error.ts';
 import { ifReadable } from '../../core/or-else.ts';
-import { withHostName } from '../rules/command-line.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
 import { nodeNameProblem } from '../rules/node-name.ts';
+import { withHostName } from '../systemd/command-line.ts';
 import { hostnameInvalid, nodeNameInvalid, nodeNameTwice } from './error-codes.ts';
 import type { SharedFindings } from './shared-findings.ts';
 import { variableName, variableProblem } from './variable-problem.ts';

@@ -1,9 +1,9 @@
 import { isDict } from '../../core/dict.ts';
 import { secondsIn } from '../../core/duration.ts';
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import { truthOf } from '../../core/truth.ts';
-import { splitAssignment } from '../rules/env-file.ts';
 import { switches } from '../rules/read-flags.ts';
+import { splitAssignment } from '../systemd/env-file.ts';
 import { variableNamed } from './variables.ts';
 
 /** The schema fields that allow alternative spellings of a value. */

@@ -1,5 +1,5 @@
 import type { Host } from '../../engine/fleet.ts';
-import type { RecoveryDecision } from '../rules/recovery-decision.ts';
+import type { RecoveryDecision } from '../restore/rules/recovery-decision.ts';
 import { earlierInputs, planFromEarlierInputs } from './earlier-inputs.ts';
 import {
   derived,

@@ -5,7 +5,7 @@ import { ifReadable } from '../../core/or-else.ts';
 import { derivedFrom } from '../../core/shared-results.ts';
 import { type Host, oncePerScope } from '../../engine/fleet.ts';
 import { SettingValues } from '../../engine/hosts/setting-values.ts';
-import { parseApiEndpoint } from '../rules/api-endpoint.ts';
+import { parseApiEndpoint } from '../network/rules/api-endpoint.ts';
 import type { Role } from '../rules/paths.ts';
 import { entryErrors } from './entry-check.ts';
 import { apiEndpointMalformed, apiPortsDiffer, versionMissingOnHost } from './error-codes.ts';

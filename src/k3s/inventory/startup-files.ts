@@ -5,7 +5,7 @@ import { asDict, isDict } from '../../core/dict.ts';
 import type { FleetError } from '../../core/errors.ts';
 import { nearest } from '../../core/nearest.ts';
 import { ifReadable } from '../../core/or-else.ts';
-import { Secret, withSecretsRevealed } from '../../core/secret.ts';
+import { Secret, withSecretsRevealed } from '../../core/secrets/secret.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { SettingValues } from '../../engine/hosts/setting-values.ts';
 import {

@@ -1,7 +1,7 @@
 import { stringify } from 'yaml';
 import { builtinSchemaValidator } from '../../core/builtin-schemas.ts';
 import { nearest } from '../../core/nearest.ts';
-import { withSecretsRevealed } from '../../core/secret.ts';
+import { withSecretsRevealed } from '../../core/secrets/secret.ts';
 import { listed } from '../../core/words.ts';
 import { normalizeValue } from './normalize-value.ts';
 import { allVariables, type VariableInfo, variableInfo } from './variables.ts';

@@ -4,8 +4,8 @@ import type { Host } from '../../engine/fleet.ts';
 import { SettingValues } from '../../engine/hosts/setting-values.ts';
 import { configOf } from '../rules/config-text.ts';
 import { effectiveSetting, type SettingSources } from '../rules/effective-setting.ts';
-import { splitAssignment } from '../rules/env-file.ts';
 import type { Role } from '../rules/paths.ts';
+import { splitAssignment } from '../systemd/env-file.ts';
 import { settingOf } from './variables.ts';
 
 /** A node with its k3s settings from the inventory. Invalid variables count as unset. */

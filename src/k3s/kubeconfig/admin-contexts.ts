@@ -1,9 +1,9 @@
 import { orElse } from '../../core/or-else.ts';
-import type { Secret } from '../../core/secret.ts';
+import type { Secret } from '../../core/secrets/secret.ts';
 import type { ControlFact } from '../../engine/fact.ts';
 import type { HostView } from '../../engine/step.ts';
 import { clusterName } from '../inventory/cluster.ts';
-import { k3sNode } from '../node/node.ts';
+import { k3sNode } from '../node-view/node.ts';
 import { existingContexts, identityOf } from './context-choice.ts';
 import { kubeconfigFiles, type LocalKubeconfig, localKubeconfig, localOf } from './facts/local-kubeconfig.ts';
 import { adminExpiry, isSameCluster } from './rules/admin-credentials.ts';

@@ -1,6 +1,6 @@
 import { askEach } from '../../engine/fact.ts';
 import { unchanged } from '../../engine/step.ts';
-import { nodeStep } from '../node/node-step.ts';
+import { nodeStep } from '../node-view/node-step.ts';
 import { serverKubeconfig } from './facts/kubeconfig.ts';
 import { authoritiesIn } from './kubeconfig.ts';
 

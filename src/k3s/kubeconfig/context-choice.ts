@@ -9,8 +9,8 @@ import {
   httpsUrl,
   listenPortOf,
   serverAddresses,
-} from '../node/api-address.ts';
-import type { K3sNodeView } from '../node/node.ts';
+} from '../network/api-address.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
 import { type LocalKubeconfig, localOf } from './facts/local-kubeconfig.ts';
 import { authorityOf, hasEntry } from './rules/kubeconfig.ts';
 import { clustersUsingEntry, type ReachedCluster } from './rules/kubeconfig-clusters.ts';

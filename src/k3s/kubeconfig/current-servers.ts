@@ -1,15 +1,9 @@
 import type { DeclaredProblem } from '../../core/declare-error.ts';
 import type { Host } from '../../engine/fleet.ts';
-import {
-  addressOf,
-  clientUrl,
-  httpsUrl,
-  listenPortOf,
-  serverAtUrl,
-  virtualAddresses,
-} from '../node/api-address.ts';
-import type { K3sNodeView } from '../node/node.ts';
-import { k3sSetting } from '../node/written-settings.ts';
+import { addressOf, serverAtUrl, virtualAddresses } from '../inventory/server-addresses.ts';
+import { clientUrl, httpsUrl, listenPortOf } from '../network/api-address.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
+import { k3sSetting } from '../node-view/written-settings.ts';
 import { type ClusterIdentity, hostsThatAre } from '../planner/cluster-identity.ts';
 import { noServerUp, serverDown, serverDownBehindUrl } from './error-codes.ts';
 

@@ -1,6 +1,6 @@
 import { argumentsOf, choice, list, text } from '../../ansible/steps/arguments.ts';
 import { FleetError, usageError } from '../../core/errors.ts';
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import type { Save } from '../../engine/action.ts';
 import { askControl, askEach, type Queries } from '../../engine/fact.ts';
@@ -19,9 +19,10 @@ import {
   unchangedBut,
 } from '../../engine/step.ts';
 import { clusterName, defaultClusterName } from '../inventory/cluster.ts';
-import { k3sStep } from '../node/k3s-step.ts';
-import { clientUrl, k3sNode } from '../node/node.ts';
+import { clientUrl } from '../network/api-address.ts';
 import { askIdentities } from '../node/record-writes.ts';
+import { k3sStep } from '../node-view/k3s-step.ts';
+import { k3sNode } from '../node-view/node.ts';
 import { identifyCluster, type ObservedIdentities } from '../planner/cluster-identity.ts';
 import {
   type Choice,

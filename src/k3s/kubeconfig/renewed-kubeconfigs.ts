@@ -1,13 +1,13 @@
 import { touchesOfPath } from '../../ansible/facts/file.ts';
 import { groupBy } from '../../core/grouping.ts';
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import type { Save } from '../../engine/action.ts';
 import { ask, askControl, askEach } from '../../engine/fact.ts';
 import { impactCheck } from '../../engine/impact.ts';
 import { hostless } from '../../engine/phrase.ts';
 import { change, unchanged } from '../../engine/step.ts';
-import { k3sNode, loginName } from '../node/node.ts';
-import { nodeStep } from '../node/node-step.ts';
+import { k3sNode, loginName } from '../node-view/node.ts';
+import { nodeStep } from '../node-view/node-step.ts';
 import { adminContexts, readableKubeconfig } from './admin-contexts.ts';
 import { existingContexts, identityOf } from './context-choice.ts';
 import { serverKubeconfig } from './facts/kubeconfig.ts';

@@ -1,10 +1,10 @@
 import { askStable } from '../../engine/fact.ts';
 import { unchanged } from '../../engine/step.ts';
+import { snapshotNeeds } from '../disk/snapshot-space.ts';
+import { askSpace, etcdCopyNeeds, whyNoSpace } from '../disk/space.ts';
 import { inputOf } from '../inventory/operation-inputs.ts';
-import { nodeStep } from '../node/node-step.ts';
-import { askService } from '../node/queries.ts';
-import { snapshotNeeds } from '../node/snapshot-space.ts';
-import { askSpace, etcdCopyNeeds, whyNoSpace } from '../node/space.ts';
+import { nodeStep } from '../node-view/node-step.ts';
+import { askService } from '../node-view/queries.ts';
 import { snapshotFolderOf } from '../snapshots/snapshot-folder.ts';
 
 export const k3sRestartableStep = nodeStep({

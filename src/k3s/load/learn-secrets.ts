@@ -3,8 +3,8 @@ import { VaultText } from '../../ansible/inventory/vault-text.ts';
 import { withSecretPlaces } from '../../ansible/jinja/secretly.ts';
 import { hasTemplate } from '../../ansible/jinja/template-text.ts';
 import { isDict } from '../../core/dict.ts';
-import { type Redactor, Secret } from '../../core/secret.ts';
-import { isSecretName } from '../../core/secret-places.ts';
+import { type Redactor, Secret } from '../../core/secrets/secret.ts';
+import { isSecretName } from '../../core/secrets/secret-places.ts';
 import type { Fleet, Host } from '../../engine/fleet.ts';
 
 /** Registers every secret of the inventory with the redactor, before anything is shown or sent, and the names that must stay readable. */

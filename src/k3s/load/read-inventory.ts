@@ -7,7 +7,7 @@ import type { LoadedFleet } from '../../ansible/inventory/loaded-fleet.ts';
 import { Vault } from '../../ansible/inventory/vault.ts';
 import { type AskPassword, vaultPasswords } from '../../ansible/inventory/vault-passwords.ts';
 import { FleetErrors } from '../../core/errors.ts';
-import type { Redactor } from '../../core/secret.ts';
+import type { Redactor } from '../../core/secrets/secret.ts';
 import { normalizeValue } from '../inventory/normalize-value.ts';
 import { impliedByTechnoTim } from '../inventory/techno-tim/implied.ts';
 import { defaultInTemplates } from '../inventory/variables.ts';

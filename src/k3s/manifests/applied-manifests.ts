@@ -12,10 +12,10 @@ import { change, type HostView, type Plan, unchanged } from '../../engine/step.t
 import { mergePatch } from '../../kubernetes/api-write.ts';
 import { addonPath } from '../addons/facts/owned-objects.ts';
 import { importsInCluster } from '../node/import-watch.ts';
-import { k3sStep } from '../node/k3s-step.ts';
 import { manifestsFolder } from '../node/manifests-folder.ts';
-import { k3sNode } from '../node/node.ts';
 import { waitOnApi } from '../node/wait-obstacles.ts';
+import { k3sStep } from '../node-view/k3s-step.ts';
+import { k3sNode } from '../node-view/node.ts';
 import { addonOf, disabledComponents } from '../rules/addons.ts';
 import { claimsCreatedEmpty, manifestFailed, manifestWaitFailed } from './error-codes.ts';
 import {

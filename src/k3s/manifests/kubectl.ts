@@ -1,7 +1,7 @@
 import type { Static } from '@sinclair/typebox';
 import { anything, argumentsOf, choice, flag, ignored, list, text } from '../../ansible/steps/arguments.ts';
-import { maskSecretArguments, withSecretArgumentsMasked } from '../../core/given-secrets.ts';
-import { jsonOf, reveal, Secret, secretsIn } from '../../core/secret.ts';
+import { maskSecretArguments, withSecretArgumentsMasked } from '../../core/secrets/given-secrets.ts';
+import { jsonOf, reveal, Secret, secretsIn } from '../../core/secrets/secret.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import type { Action } from '../../engine/action.ts';
 import { dangerSubject } from '../../engine/danger.ts';

@@ -10,10 +10,10 @@ import { change, type HostView, type Notice, type Refuse, refuseWith, unchanged 
 import { protectAddons, protectExistingAddons } from '../addons/protect-objects.ts';
 import { isWritten, type WrittenFiles, withWritten, writtenFiles } from '../facts/written-files.ts';
 import { manifestsFolder } from '../node/manifests-folder.ts';
-import type { K3sNodeView } from '../node/node.ts';
-import { nodeStep } from '../node/node-step.ts';
 import { makeFolder, rootFile } from '../node/root-files.ts';
 import { recordWritten } from '../node/written-record.ts';
+import { nodeStep } from '../node-view/node-step.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
 import {
   addonOf,
   changedAddon,

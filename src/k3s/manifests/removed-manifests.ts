@@ -11,8 +11,8 @@ import { addonPath, dataKinds, ownerLabel } from '../addons/facts/owned-objects.
 import { protectedLabel, pruneLabel } from '../facts/deletion-evidence.ts';
 import { forgetWritten } from '../facts/written-files.ts';
 import { manifestsFolder } from '../node/manifests-folder.ts';
-import type { K3sNodeView } from '../node/node.ts';
-import { nodeStep } from '../node/node-step.ts';
+import { nodeStep } from '../node-view/node-step.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
 import { addonOf, changedAddon, disabledComponents, isAddonOfK3s, isChangedAddon } from '../rules/addons.ts';
 import {
   manifestDataKept,

@@ -1,11 +1,11 @@
 import { isIPv4, isIPv6 } from 'node:net';
 import { commaParts } from '../../core/words.ts';
-import { normalAddresses } from '../rules/cidr.ts';
 import { effectiveSetting, isSet, type SettingSources } from '../rules/effective-setting.ts';
-import { isPublic, isRemoteIp } from './address-kinds.ts';
 import { chooseNodeIp, interfaceWith, waysTo, waysToCluster } from './choose-address.ts';
 import type { Config, Installed, NetworkInput, NodeInput, NodeNetwork, Unclear } from './cluster-network.ts';
 import type { NodeRoutes } from './facts/node-routes.ts';
+import { isPublic, isRemoteIp } from './rules/address-kinds.ts';
+import { normalAddresses } from './rules/cidr.ts';
 
 /** What the choice for one node rests on, beside that node. */
 export interface Surroundings {

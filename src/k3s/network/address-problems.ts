@@ -1,10 +1,10 @@
 import { groupBy } from '../../core/grouping.ts';
 import { nameList } from '../../core/wording.ts';
 import { isSet } from '../rules/effective-setting.ts';
-import { isLoopback, isPublic } from './address-kinds.ts';
 import { isEtcdMember, linesFor, natAdvice, sharedNetworkAdvice, wireguardLine } from './advice.ts';
 import type { AddressProblem, NodeNetwork, NodeNetworks } from './cluster-network.ts';
 import { nodeNetworks } from './node-networks.ts';
+import { isLoopback, isPublic } from './rules/address-kinds.ts';
 
 /** The problems that the addresses show without a packet. One that concerns many nodes is reported once. */
 export function addressProblems(network: NodeNetworks): readonly AddressProblem[] {

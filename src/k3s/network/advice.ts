@@ -1,11 +1,11 @@
 import { oncePer } from '../../core/once-per.ts';
 import { listed } from '../../core/words.ts';
 import { isSet } from '../rules/effective-setting.ts';
-import { containsNetwork } from '../rules/network-needs.ts';
-import { isPublic, isRemoteIp } from './address-kinds.ts';
 import type { NodeNetwork, NodeNetworks } from './cluster-network.ts';
 import type { NodeAddress } from './facts/node-routes.ts';
 import { nodeIpsOn } from './node-networks.ts';
+import { isPublic, isRemoteIp } from './rules/address-kinds.ts';
+import { containsNetwork } from './rules/network-needs.ts';
 
 /** The inventory lines that give a cluster a working network. */
 

@@ -1,8 +1,8 @@
 import { parseNetwork } from '../../core/ip.ts';
-import { normalAddresses } from '../rules/cidr.ts';
-import { containsNetwork } from '../rules/network-needs.ts';
-import { isPublic } from './address-kinds.ts';
 import type { NodeAddress, NodeRoutes } from './facts/node-routes.ts';
+import { isPublic } from './rules/address-kinds.ts';
+import { normalAddresses } from './rules/cidr.ts';
+import { containsNetwork } from './rules/network-needs.ts';
 
 /** The interface that has an address. */
 export function interfaceWith({ all }: NodeRoutes, address: string): string | undefined {

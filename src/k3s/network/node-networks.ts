@@ -1,8 +1,6 @@
 import { isIP, isIPv4, isIPv6 } from 'node:net';
-import { normalAddresses } from '../rules/cidr.ts';
 import { effectiveSetting, isSet, type SettingSources } from '../rules/effective-setting.ts';
 import { addressConfig, addressesIn, defaultInterfaceFor, usesVpn, withConfig } from './address-config.ts';
-import { isLoopback, isRemoteIp } from './address-kinds.ts';
 import { interfaceWith } from './choose-address.ts';
 import type {
   Config,
@@ -13,6 +11,8 @@ import type {
   NodeNetworks,
 } from './cluster-network.ts';
 import type { NodeRoutes } from './facts/node-routes.ts';
+import { isLoopback, isRemoteIp } from './rules/address-kinds.ts';
+import { normalAddresses } from './rules/cidr.ts';
 
 /**
  * The addresses of all nodes. Servers that are installed, or whose address is named, lead; the other servers follow in order, and then

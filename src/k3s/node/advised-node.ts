@@ -1,6 +1,6 @@
+import type { K3sNodeView } from '../node-view/node-view.ts';
+import { k3sSetting } from '../node-view/written-settings.ts';
 import type { AdvisedNode } from '../rules/recovery-advice.ts';
-import type { K3sNodeView } from './node-view.ts';
-import { k3sSetting } from './written-settings.ts';
 
 /** @param name the name of its Node */
 export function advisedNode(node: K3sNodeView, name?: string): AdvisedNode {

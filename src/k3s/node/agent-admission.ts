@@ -1,6 +1,6 @@
 import { type Content, contentOf } from '../../ansible/facts/file.ts';
 import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
-import type { Secret } from '../../core/secret.ts';
+import type { Secret } from '../../core/secrets/secret.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
 import type { Request, Run } from '../../engine/action.ts';
 import { askEach, askStable, type Queries } from '../../engine/fact.ts';
@@ -17,16 +17,17 @@ import {
 import type { Installation } from '../facts/installation.ts';
 import { kubeletCertificatePath, type NodeIdentity } from '../facts/node-identity.ts';
 import type { StartState } from '../facts/start.ts';
+import { k3sStep } from '../node-view/k3s-step.ts';
+import { k3sNode, observedNodeName } from '../node-view/node.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
+import { askIdentity, askInstallation } from '../node-view/queries.ts';
 import { type BootstrapToken, ownTokenIn } from '../rules/bootstrap-token.ts';
 import { nodeRejected } from '../rules/log-causes.ts';
 import { configPath, unitName } from '../rules/paths.ts';
 import { answeringServer } from './cluster-nodes.ts';
 import { agentTokenShared, tokensNotListed } from './error-codes.ts';
 import { tokenFile } from './facts/token-file.ts';
-import { k3sStep } from './k3s-step.ts';
-import { type K3sNodeView, k3sNode, observedNodeName } from './node.ts';
 import { isNodeMissing, type ObservedNodes } from './own-node.ts';
-import { askIdentity, askInstallation } from './queries.ts';
 import { stopAction } from './stop-action.ts';
 import { overridingTokens, writtenTokens } from './written-token.ts';
 

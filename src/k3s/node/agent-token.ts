@@ -1,17 +1,17 @@
-import type { Secret } from '../../core/secret.ts';
+import type { Secret } from '../../core/secrets/secret.ts';
 import { askControl, askStable, type Queries } from '../../engine/fact.ts';
 import { tokenSeed } from '../facts/agent-tokens.ts';
 import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
 import type { Installation } from '../facts/installation.ts';
 import type { ServerData } from '../facts/server-data.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
+import { k3sSetting, writtenSettings } from '../node-view/written-settings.ts';
 import { newOwnToken, ownTokenIn, withCaHash } from '../rules/bootstrap-token.ts';
 import { componentFlags } from '../rules/component-settings.ts';
 import { switchValue } from '../rules/effective-setting.ts';
 import { hasFeature } from '../rules/k3s-features.ts';
 import { caHashOf, passwordOf } from '../rules/membership.ts';
 import type { K3sVersion } from '../rules/version.ts';
-import type { K3sNodeView } from './node.ts';
-import { k3sSetting, writtenSettings } from './written-settings.ts';
 import { writtenTokens } from './written-token.ts';
 
 /** Which token an agent holds. */

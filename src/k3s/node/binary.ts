@@ -15,6 +15,10 @@ import {
 import { withPlannedInputs } from '../facts/in-use.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { replacesData } from '../inventory/operation-inputs.ts';
+import { k3sNode } from '../node-view/node.ts';
+import { nodeStep } from '../node-view/node-step.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
+import { askAirgapFolder, askRelease, askServerData, askService } from '../node-view/queries.ts';
 import { binaryPath, stagedFolder } from '../rules/paths.ts';
 import {
   archOf,
@@ -25,9 +29,6 @@ import {
   upgradeProblem,
 } from '../rules/version.ts';
 import { versionFilter } from '../rules/version-line.ts';
-import { type K3sNodeView, k3sNode } from './node.ts';
-import { nodeStep } from './node-step.ts';
-import { askAirgapFolder, askRelease, askServerData, askService } from './queries.ts';
 import { restoreLabels } from './selinux-labels.ts';
 import { releaseOptions, transferOptions } from './upload-options.ts';
 

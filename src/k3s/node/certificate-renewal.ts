@@ -3,6 +3,7 @@ import { touchesOfPath } from '../../ansible/facts/file.ts';
 import { count } from '../../core/wording.ts';
 import type { Expiry, NodeCertificates } from '../facts/certificates.ts';
 import type { K3sNode } from '../facts/nodes.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
 import {
   isAdminCertificate,
   isEtcdCertificate,
@@ -12,7 +13,6 @@ import {
   restartDays,
 } from '../rules/certificate-files.ts';
 import { kubeconfigPath } from '../rules/paths.ts';
-import type { K3sNodeView } from './node.ts';
 import { holdsEtcd } from './readiness.ts';
 
 /** The certificates that the next start of k3s renews. */

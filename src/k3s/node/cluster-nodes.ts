@@ -1,6 +1,7 @@
 import { type HostView, viewOf } from '../../engine/step.ts';
 import type { K3sNode, K3sNodes } from '../facts/nodes.ts';
-import { type K3sNodeView, k3sNode, nodeNameOf } from './node.ts';
+import { k3sNode, nodeNameOf } from '../node-view/node.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
 import { hasAddressOf } from './node-owner.ts';
 
 /** The node list from each server's API; `undefined` for an unreachable server. */

@@ -1,7 +1,7 @@
 import { relative } from 'node:path/posix';
 import { isDeepStrictEqual } from 'node:util';
 import { type DesiredFile, type FileTarget, planFileWrite } from '../../ansible/steps/file-write.ts';
-import { reveal } from '../../core/secret.ts';
+import { reveal } from '../../core/secrets/secret.ts';
 import type { Diff, Plan, ShortDiff } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
 import { withNewer } from '../facts/in-use.ts';

@@ -1,16 +1,16 @@
-import { secretSpans } from '../../core/secret-places.ts';
+import { secretSpans } from '../../core/secrets/secret-places.ts';
 import { refuseWith } from '../../engine/step.ts';
 import { settingInvalid } from '../inventory/error-codes.ts';
-import { settingProblems } from '../rules/check-settings.ts';
+import { nodeStep } from '../node-view/node-step.ts';
+import { askRelease } from '../node-view/queries.ts';
+import { writtenForK3s } from '../node-view/written-settings.ts';
 import { withoutSecrets } from '../rules/config-text.ts';
 import { configPath } from '../rules/paths.ts';
 import { settingDetails } from '../rules/setting-problem.ts';
-import { nodeStep } from './node-step.ts';
+import { settingProblems } from '../settings/check-settings.ts';
 import { ownedFileQueries, planManagedFile } from './owned-file.ts';
-import { askRelease } from './queries.ts';
 import { secretsOfVariables, withoutSecretsOf } from './shown-settings.ts';
 import { lostSettingsCheck } from './takeover/lost-settings.ts';
-import { writtenForK3s } from './written-settings.ts';
 
 /** config.yaml belongs to the user: fleet writes the inventory's content verbatim, and removes the file only if fleet wrote it. */
 export const k3sConfigStep = nodeStep({

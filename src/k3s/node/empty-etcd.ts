@@ -6,9 +6,9 @@ import { sharedBootstrapFiles } from '../facts/aside-folders.ts';
 import { type EtcdUse, etcdUse } from '../facts/etcd-history.ts';
 import type { InUse } from '../facts/in-use.ts';
 import { emptied, type ServerData } from '../facts/server-data.ts';
+import { nodeStep } from '../node-view/node-step.ts';
+import { askServerData, askService } from '../node-view/queries.ts';
 import { unitName } from '../rules/paths.ts';
-import { nodeStep } from './node-step.ts';
-import { askServerData, askService } from './queries.ts';
 import { serverDataFunctions, setAsideFromServer } from './set-aside.ts';
 import { stopAction } from './stop-action.ts';
 

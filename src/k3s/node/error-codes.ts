@@ -6,21 +6,13 @@ import {
   wordedFor,
 } from '../../core/declare-error.ts';
 import { quote } from '../../core/shell.ts';
-import { formatBytes, nameList } from '../../core/wording.ts';
+import { nameList } from '../../core/wording.ts';
 import { listed } from '../../core/words.ts';
 import { refused, waitHopeless, waitTimedOut } from '../../engine/error-codes.ts';
-import {
-  exampleShortage,
-  type FileSystem,
-  type Shortage,
-  shortageAdvice,
-  shortageText,
-} from '../../engine/hosts/file-systems.ts';
-import { argsQuoteUnclosed } from '../inventory/error-codes.ts';
-import type { EvictionThreshold } from '../rules/eviction.ts';
 import { exampleVersion } from '../rules/example-version.ts';
 import { causeText } from '../rules/log-causes.ts';
 import { configPath, defaultDataFolder } from '../rules/paths.ts';
+import { keepData } from '../rules/recovery-advice.ts';
 import { renameAdvice } from './rename-advice.ts';
 import { failureHeading, failureText, type StartFailure, type StartStage } from './start-failure.ts';
 import { type StrandedVolume, volumeText } from './volume-text.ts';
@@ -37,8 +29,6 @@ function withLog(lines: readonly string[], { messages }: LogExcerpt): string {
     messages.length === 0 ? [] : ['the last lines of the k3s log:', ...messages.map((line) => `| ${line}`)];
   return [...lines, ...quoted].join('\n');
 }
-
-const keepData = 'Delete nothing in the data directory of k3s by hand, except old snapshots.';
 
 function startAdvice(
   { log: { command }, failure }: { log: LogExcerpt; failure?: StartFailure },
@@ -109,15 +99,6 @@ export const rolledBack = declareError('ROLLED_BACK', {
   fix: ({ failure, rejectedIn }, context) =>
     `${wordedFor(failure, context).fix}${rejectedIn === undefined ? '' : ` The rejected files are in ${rejectedIn}.`}`,
   example: { failure: startFailed.example(), restored: [configPath], version: exampleVersion },
-});
-
-export const notAK3sNode = declareError('NOT_A_K3S_NODE', {
-  explanation:
-    'A step or a command for k3s nodes was given a host that is not a server or an agent of the cluster.',
-  message: ({ host }: { host: string }) =>
-    `${host} is in neither the server nor the agent group of a cluster`,
-  fix: 'Put the host into the group server or agent of the inventory.',
-  example: { host: 'node1' },
 });
 
 export const nodeNameChanged = declareError('NODE_NAME_CHANGED', {
@@ -284,11 +265,6 @@ export const volumesUnknown = declareError('VOLUMES_UNKNOWN', {
   example: { nodes: ['node1'] },
 });
 
-export const extraArgsUnclosedQuote = argsQuoteUnclosed.variant({
-  message: 'the extra flags of k3s contain a quote that is not closed',
-  fix: 'Close the quote in extra_server_args or extra_agent_args.',
-});
-
 export const agentsHaveServerToken = declareError('AGENT_HAS_SERVER_TOKEN', {
   explanation:
     'Agents have joined with the server token, with which anyone can fetch the CA keys. fleet does not restart them for that. This is a warning, which `agent_bootstrap_token: false` turns off.',
@@ -317,72 +293,6 @@ export const noTokenYet = refused.variant({
   fix: 'Install the servers first: run fleet up without --limit, or with the servers in it.',
   library: {
     fix: 'Install the servers first: call apply without the option limit of loadCluster, or with the servers in it.',
-  },
-});
-
-export interface SpaceNeeded {
-  readonly host: string;
-  readonly shortage: Shortage;
-  readonly purposes: readonly string[];
-  readonly bytes: number;
-  readonly inodes: number;
-}
-
-export const noSpace = declareError('NO_SPACE', {
-  explanation:
-    'A file system of a node has too few free bytes or inodes for a change, or is read-only. fleet has not made that change. For `fleet stop` it is a warning.',
-  message: ({ host, shortage, purposes, bytes, inodes }: SpaceNeeded) => {
-    const needed = { bytes: formatBytes(bytes), inodes: `${inodes} inodes`, 'write access': 'to write' }[
-      shortage.of
-    ];
-    return `${shortageText(shortage)}, and ${host} needs ${needed} there for ${listed(purposes)}`;
-  },
-  fix: ({ shortage }, context) =>
-    `${shortageAdvice(shortage)}${shortage.of === 'write access' ? '' : ` ${keepData}`} Then ${runAgain(context)}.`,
-  example: {
-    host: 'server1',
-    shortage: exampleShortage('/', 136e6),
-    purposes: [`the unpacked k3s ${exampleVersion}`],
-    bytes: 300e6,
-    inodes: 500,
-  },
-});
-
-export const noSpaceToStartAgain = noSpace.variant({
-  message: ({ host, shortage, bytes }: SpaceNeeded) =>
-    `${shortageText(shortage)}, and k3s on ${host} needs ${formatBytes(bytes)} there to start again`,
-  fix: ({ shortage }) => `${shortageAdvice(shortage)} Do that before fleet start.`,
-  example: { host: 'server1', shortage: exampleShortage('/', 200e6), purposes: [], bytes: 400e6, inodes: 16 },
-});
-
-export interface DiskPressure {
-  readonly host: string;
-  readonly fileSystem: FileSystem;
-  readonly threshold: EvictionThreshold;
-  /** Free after the change, which writes `purposes`. */
-  readonly leftBytes: number;
-  readonly purposes: readonly string[];
-}
-
-export const diskPressure = declareError('EVICTION_THRESHOLD', {
-  explanation:
-    'A file system has less free space than the eviction threshold of the kubelet, or would have after a change. It is an error if a k3s release or container images would take a running node below the threshold, and otherwise a warning.',
-  message: ({ host, fileSystem, threshold, leftBytes, purposes }: DiskPressure) => {
-    const now = `${formatBytes(fileSystem.availableBytes)} of ${formatBytes(fileSystem.sizeBytes)} free`;
-    const after =
-      purposes.length === 0
-        ? ''
-        : `, and about ${formatBytes(Math.max(0, leftBytes))} with ${listed(purposes)}`;
-    return `the file system ${fileSystem.mountPoint} of ${host} has ${now}${after}; below ${formatBytes(threshold.belowBytes)} (${threshold.setting}) the kubelet evicts pods until ${formatBytes(threshold.untilBytes)} are free`;
-  },
-  fix: ({ fileSystem: { mountPoint, availableBytes }, threshold: { belowBytes, untilBytes }, leftBytes }) =>
-    `Free up at least ${formatBytes((availableBytes < belowBytes ? untilBytes : belowBytes) - leftBytes)} on ${mountPoint}, or enlarge it. Or set lower thresholds with eviction-hard and eviction-minimum-reclaim in kubelet-arg.`,
-  example: {
-    host: 'server1',
-    fileSystem: exampleShortage('/', 1.8e9).fileSystem,
-    threshold: { setting: 'nodefs.available<5%', belowBytes: 1.6e9, untilBytes: 4.8e9 },
-    leftBytes: 1.5e9,
-    purposes: [`the unpacked k3s ${exampleVersion}`],
   },
 });
 

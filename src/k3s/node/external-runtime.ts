@@ -5,13 +5,13 @@ import { dangerSubject } from '../../engine/danger.ts';
 import { ask, type Fact } from '../../engine/fact.ts';
 import { type ImpactCheck, impactCheck } from '../../engine/impact.ts';
 import type { Installation } from '../facts/installation.ts';
+import { type ConfigFiles, installedSettings } from '../node-view/host-settings.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
+import { writtenSettings } from '../node-view/written-settings.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
 import { binaryPath } from '../rules/paths.ts';
 import { endingPods, endPods } from './end-pods.ts';
 import { runtimeUnreachable } from './error-codes.ts';
-import { type ConfigFiles, installedSettings } from './host-settings.ts';
-import type { K3sNodeView } from './node.ts';
-import { writtenSettings } from './written-settings.ts';
 
 /** A container runtime that k3s does not start. k3s' killall script finds only the containers of its own containerd. */
 export interface ExternalRuntime {

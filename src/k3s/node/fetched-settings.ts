@@ -2,7 +2,11 @@ import { ask, askStable } from '../../engine/fact.ts';
 import { type Change, change, type HostView, type Plan, unchanged } from '../../engine/step.ts';
 import { type InUse, isStopped, withNewer } from '../facts/in-use.ts';
 import type { NodeIdentity } from '../facts/node-identity.ts';
+import { nodeStep } from '../node-view/node-step.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
+import { askIdentity, askService } from '../node-view/queries.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
+import { fetchedSettingsPath } from '../rules/paths.ts';
 import {
   agreedSettings,
   type FetchedSettings,
@@ -10,16 +14,12 @@ import {
   podTrafficCuts,
   type SettingChange,
   settingChanges,
-} from '../rules/fetched-settings.ts';
-import { fetchedSettingsPath } from '../rules/paths.ts';
+} from '../settings/fetched-settings.ts';
 import { answeringServer } from './cluster-nodes.ts';
 import { type Flannel, flannel, isWrittenSince } from './facts/flannel.ts';
 import { type SettingsRecord, settingsRecord, settingsRecordPaths } from './facts/settings-record.ts';
 import { writeJsonRecord } from './json-record.ts';
-import type { K3sNodeView } from './node.ts';
-import { nodeStep } from './node-step.ts';
 import { ownNode } from './own-node.ts';
-import { askIdentity, askService } from './queries.ts';
 import { reportedSettings } from './running-process.ts';
 import { askServerFacts, type ServerFacts, servedSettings } from './served-settings.ts';
 

@@ -5,13 +5,13 @@ import { ask, askStable } from '../../engine/fact.ts';
 import { change, type Plan, unchanged } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
 import type { Installation } from '../facts/installation.ts';
+import { askConfigFiles, type ConfigFiles, installedSettings } from '../node-view/host-settings.ts';
+import { nodeStep } from '../node-view/node-step.ts';
+import { askInstallation, askService } from '../node-view/queries.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
 import { type Flannel, findLeftovers, flannel, isWrittenSince } from './facts/flannel.ts';
 import { type SettingsRecord, settingsRecord } from './facts/settings-record.ts';
-import { askConfigFiles, type ConfigFiles, installedSettings } from './host-settings.ts';
 import { importsBeforeStart } from './import-watch.ts';
-import { nodeStep } from './node-step.ts';
-import { askInstallation, askService } from './queries.ts';
 
 interface Observed extends ConfigFiles {
   readonly there: Installation;

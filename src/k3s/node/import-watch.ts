@@ -9,7 +9,7 @@ import type { Delay, DelayWatch } from '../../engine/action.ts';
 import type { Fact, FactReader } from '../../engine/fact.ts';
 import { type ActiveImport, delaysPods, type ImageImport, imageImport } from '../facts/image-import.ts';
 import type { Cluster } from '../inventory/cluster.ts';
-import type { K3sNodeView } from './node-view.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
 
 /** Imports of airgap archives, as the `delay` of the waits that they hold up. */
 

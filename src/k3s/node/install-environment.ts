@@ -1,5 +1,5 @@
 import { sha256Of } from '../../ansible/facts/file.ts';
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import type { Write } from '../../engine/action.ts';
 import type { HostView } from '../../engine/step.ts';
 import { type Change, change, type Refuse, refuse, refuseWith } from '../../engine/step.ts';
@@ -7,20 +7,20 @@ import { type InUse, withNewer } from '../facts/in-use.ts';
 import type { Installation } from '../facts/installation.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { replacesData } from '../inventory/operation-inputs.ts';
+import { type NetworkReports, networkAround, writtenNetwork } from '../network/addresses.ts';
+import { agentNoProxy } from '../network/agent-no-proxy.ts';
+import { agentJoinUrl, mayJoinUnreachable } from '../network/join-url.ts';
+import { noProxyNames, proxyVariables } from '../network/rules/no-proxy.ts';
+import { installedUnit } from '../node-view/effective-unit.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
 import { ownTokenIn } from '../rules/bootstrap-token.ts';
 import { effectiveSetting, isSet } from '../rules/effective-setting.ts';
-import { isKeptByInstallScript, renderEnvFile, splitAssignment } from '../rules/env-file.ts';
 import { inventoryTokenDiffers } from '../rules/error-codes.ts';
 import { passwordOf } from '../rules/membership.ts';
-import { noProxyNames, proxyVariables } from '../rules/no-proxy.ts';
-import { type NetworkReports, networkAround, writtenNetwork } from './addresses.ts';
-import { agentNoProxy } from './agent-no-proxy.ts';
+import { isKeptByInstallScript, renderEnvFile, splitAssignment } from '../systemd/env-file.ts';
 import { type NewTokenFacts, tokenForAgent } from './agent-token.ts';
-import { installedUnit } from './effective-unit.ts';
 import { noTokenYet } from './error-codes.ts';
-import { agentJoinUrl, mayJoinUnreachable } from './join-url.ts';
 import { lacksMemberData } from './member-data.ts';
-import type { K3sNodeView } from './node.ts';
 import { rootFile } from './root-files.ts';
 
 interface Observed extends NewTokenFacts {

@@ -1,7 +1,7 @@
 import { dirname } from 'node:path/posix';
 import { isDeepStrictEqual } from 'node:util';
 import { touchesOfUnit } from '../../ansible/facts/service.ts';
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import { raw, type ShellScript, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
@@ -23,8 +23,11 @@ import { installScript } from '../facts/install-script.ts';
 import type { Installation } from '../facts/installation.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { replacesData } from '../inventory/operation-inputs.ts';
-import { argsWithoutSecrets, forInstallScript } from '../rules/command-line.ts';
-import { isKeptByInstallScript } from '../rules/env-file.ts';
+import { askReports, type NetworkReports } from '../network/addresses.ts';
+import { k3sNode } from '../node-view/node.ts';
+import { nodeStep } from '../node-view/node-step.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
+import { askAirgapFolder, askInstallation, askServersData, askService } from '../node-view/queries.ts';
 import {
   binaryPath,
   configPath,
@@ -35,7 +38,8 @@ import {
 } from '../rules/paths.ts';
 import { type ReadFlags, readFlags } from '../rules/read-flags.ts';
 import type { StartupInput } from '../rules/startup-inputs.ts';
-import { askReports, type NetworkReports } from './addresses.ts';
+import { argsWithoutSecrets, forInstallScript } from '../systemd/command-line.ts';
+import { isKeptByInstallScript } from '../systemd/env-file.ts';
 import { askNewTokenFacts, type NewTokenFacts } from './agent-token.ts';
 import {
   completeEnv,
@@ -46,10 +50,7 @@ import {
   joinedBy,
   writeEnvFile,
 } from './install-environment.ts';
-import { type K3sNodeView, k3sNode } from './node.ts';
-import { nodeStep } from './node-step.ts';
 import { overrideNotice, overridesOf } from './overrides.ts';
-import { askAirgapFolder, askInstallation, askServersData, askService } from './queries.ts';
 import { rootFile } from './root-files.ts';
 import { environmentDiff, flagsDiff, newServiceDiff } from './service-diff.ts';
 import { lostSettingsCheck } from './takeover/lost-settings.ts';

@@ -1,12 +1,12 @@
 import type { HostView } from '../../engine/step.ts';
 import type { K3sPlaces, KeptPath } from '../facts/traces.ts';
 import { inputOf } from '../inventory/operation-inputs.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
+import { k3sSetting, writtenSettings } from '../node-view/written-settings.ts';
 import { settingValues } from '../rules/effective-setting.ts';
 import { configPath, registriesPath } from '../rules/paths.ts';
 import { serverOf } from './cluster-nodes.ts';
-import type { K3sNodeView } from './node.ts';
 import type { Spared } from './uninstall.ts';
-import { k3sSetting, writtenSettings } from './written-settings.ts';
 
 /** The file locations that follow from a node's settings. */
 export function placesOf(node: K3sNodeView): K3sPlaces {

@@ -7,12 +7,13 @@ import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask, askStable, type Fact, type Queries } from '../../engine/fact.ts';
 import { change, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { k3sStep } from '../node-view/k3s-step.ts';
+import { k3sNode } from '../node-view/node.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
+import { writtenSettings } from '../node-view/written-settings.ts';
 import { settingValues } from '../rules/effective-setting.ts';
 import { configFolder, fleetConfigPath } from '../rules/paths.ts';
-import { k3sStep } from './k3s-step.ts';
-import { type K3sNodeView, k3sNode } from './node.ts';
 import { makeFolder, rootFile } from './root-files.ts';
-import { writtenSettings } from './written-settings.ts';
 
 /** The kubelet configuration that `config.yaml.d/90-fleet.yaml` refers to if pods may swap. */
 export const kubeletSwapPath = posix.join(configFolder, 'fleet-kubelet.yaml');

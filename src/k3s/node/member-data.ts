@@ -1,6 +1,6 @@
 import { hasMemberData, type ServerData } from '../facts/server-data.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
 import { effectiveSetting, type SettingSources } from '../rules/effective-setting.ts';
-import type { K3sNodeView } from './node.ts';
 import { holdsEtcd } from './readiness.ts';
 
 /**

@@ -19,14 +19,14 @@ import {
   type NodeObject,
   nodePath,
 } from '../facts/nodes.ts';
+import { k3sNode } from '../node-view/node.ts';
+import { nodeStep } from '../node-view/node-step.ts';
+import { askNodes } from '../node-view/queries.ts';
 import { type NodeMarks, type Taint, taintIdentity, taintText } from '../rules/node-marks.ts';
 import { withNode } from './cluster-nodes.ts';
 import { labelsNeedServer } from './error-codes.ts';
-import { k3sNode } from './node.ts';
 import { whyNotOwnNode } from './node-owner.ts';
-import { nodeStep } from './node-step.ts';
 import { type ObservedNodes, ownNode } from './own-node.ts';
-import { askNodes } from './queries.ts';
 import { writeUntil } from './wait-obstacles.ts';
 
 const none: LabelsAndTaints = { labels: {}, taints: [], byFleet: { labels: [], taints: [] } };

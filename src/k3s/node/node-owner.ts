@@ -4,11 +4,12 @@ import { ifReadable } from '../../core/or-else.ts';
 import type { Fleet, Host } from '../../engine/fleet.ts';
 import { type HostView, type Refuse, refuseWith, viewOf } from '../../engine/step.ts';
 import type { K3sNode } from '../facts/nodes.ts';
+import { addressOf } from '../inventory/server-addresses.ts';
 import { settingOf } from '../inventory/variables.ts';
-import { normalNetwork } from '../rules/network-needs.ts';
-import { writtenNetworkOf } from './addresses.ts';
+import { writtenNetworkOf } from '../network/addresses.ts';
+import { normalNetwork } from '../network/rules/network-needs.ts';
+import { k3sNode, nodeNameOf } from '../node-view/node.ts';
 import { nodeOfOtherHost } from './error-codes.ts';
-import { addressOf, k3sNode, nodeNameOf } from './node.ts';
 
 /** The IP addresses of a node in the inventory, in case it is unreachable or is behind NAT. */
 export const writtenAddresses = oncePer((host: Host, fleet: Fleet): readonly string[] => {

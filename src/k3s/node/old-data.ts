@@ -4,13 +4,13 @@ import { ask, askStable } from '../../engine/fact.ts';
 import { change, unchanged } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
 import { type OldData, oldData, recordOldData } from '../facts/old-data.ts';
+import { askConfigFiles, dataDirOf, desiredSettings, installedSettings } from '../node-view/host-settings.ts';
+import { nodeStep } from '../node-view/node-step.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
+import { askInstallation } from '../node-view/queries.ts';
 import type { SettingSources } from '../rules/effective-setting.ts';
 import { dataDirectoryLeft, oldDataDirectory } from './error-codes.ts';
-import { askConfigFiles, dataDirOf, desiredSettings, installedSettings } from './host-settings.ts';
 import { unmanagedVariables } from './install-environment.ts';
-import type { K3sNodeView } from './node.ts';
-import { nodeStep } from './node-step.ts';
-import { askInstallation } from './queries.ts';
 
 /** Comes before the settings change: afterwards nothing on the host names the directory. */
 export const k3sOldDataStep = nodeStep({

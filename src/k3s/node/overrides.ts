@@ -1,21 +1,21 @@
 import { basename } from 'node:path/posix';
 import type { ErrorCode } from '../../core/declare-error.ts';
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import { listed } from '../../core/words.ts';
 import type { Notice } from '../../engine/step.ts';
 import type { ConfigPart } from '../facts/config-parts.ts';
 import type { Installation } from '../facts/installation.ts';
 import { configPartsFolder } from '../facts/kept.ts';
+import { noProxyNames } from '../network/rules/no-proxy.ts';
+import { desiredUnit, managedVariables } from '../node-view/effective-unit.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
 import { configOf } from '../rules/config-text.ts';
 import { effectiveSetting, isList, isSet, settingValues } from '../rules/effective-setting.ts';
 import { passwordOf } from '../rules/membership.ts';
-import { type MergedUnit, withVariables } from '../rules/merged-unit.ts';
-import { noProxyNames } from '../rules/no-proxy.ts';
 import { binaryPath, configPath, fleetConfigPath, nodeNamePath } from '../rules/paths.ts';
 import { longName, readFlags } from '../rules/read-flags.ts';
-import { desiredUnit, managedVariables } from './effective-unit.ts';
+import { type MergedUnit, withVariables } from '../systemd/merged-unit.ts';
 import { inventoryOverridden } from './error-codes.ts';
-import type { K3sNodeView } from './node-view.ts';
 
 /** A file on the host that takes precedence over the inventory. fleet never edits it. */
 export interface Override {

@@ -1,8 +1,9 @@
 import type { HostView } from '../../engine/step.ts';
 import type { NodeIdentity } from '../facts/node-identity.ts';
 import { type K3sNode, type K3sNodes, nodeNamed } from '../facts/nodes.ts';
+import { observedNodeName } from '../node-view/node.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
 import type { NodesByServer } from './cluster-nodes.ts';
-import { type K3sNodeView, observedNodeName } from './node.ts';
 import { serverToAsk } from './readiness.ts';
 
 /** The results of `askNodes`. */

@@ -1,7 +1,7 @@
+import { listenPortOf } from '../network/api-address.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
+import { k3sSetting } from '../node-view/written-settings.ts';
 import type { OwnServer } from '../rules/own-server.ts';
-import { listenPortOf } from './api-address.ts';
-import type { K3sNodeView } from './node.ts';
-import { k3sSetting } from './written-settings.ts';
 
 /** The server on the host of a node, for `ownServerCommand`. */
 export function ownServerOf(node: K3sNodeView): OwnServer {

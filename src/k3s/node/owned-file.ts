@@ -8,10 +8,10 @@ import { type Change, change, type Diff, type Plan, type Unchanged, unchanged } 
 import { withNewer } from '../facts/in-use.ts';
 import { configPartsFolder } from '../facts/kept.ts';
 import { isWritten, type WrittenFiles, withWritten, writtenFiles } from '../facts/written-files.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
+import { askService } from '../node-view/queries.ts';
 import { meansTheSame, withoutSecrets } from '../rules/config-text.ts';
 import { type ConfigFileObserved, configKeysDiff, configName, landConfigFile } from './config-file.ts';
-import type { K3sNodeView } from './node.ts';
-import { askService } from './queries.ts';
 import { recordWritten } from './written-record.ts';
 
 /**

@@ -12,6 +12,10 @@ import {
   unreportedNode,
 } from '../facts/nodes.ts';
 import { type StartState, startState } from '../facts/start.ts';
+import { k3sNode, observedNodeName } from '../node-view/node.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
+import { inDataFolder } from '../node-view/queries.ts';
+import { k3sSetting } from '../node-view/written-settings.ts';
 import {
   answeringServer,
   type NodesByServer,
@@ -23,12 +27,9 @@ import { type K3sProcess, whyNotReady } from './facts/ready.ts';
 import { mayBeReady } from './facts/start-probes.ts';
 import { withProcess } from './facts/with-process.ts';
 import { importsBeforeStart } from './import-watch.ts';
-import { type K3sNodeView, k3sNode, observedNodeName } from './node.ts';
-import { inDataFolder } from './queries.ts';
 import { brief, startFailure, startProgress, withAdvice } from './start-failure.ts';
 import { failsWithK3s } from './start-fault.ts';
 import { rejectionIn, stoppedService, waitOnApi, waitUnlessBlocked } from './wait-obstacles.ts';
-import { k3sSetting } from './written-settings.ts';
 
 /** The nodes as each server reports them, and the state of k3s on the servers. */
 export interface ObservedServers {

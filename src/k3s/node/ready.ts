@@ -1,9 +1,9 @@
 import { change, type Plan, unchanged } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
-import { k3sNode, observedNodeName } from './node.ts';
-import { nodeStep } from './node-step.ts';
+import { k3sNode, observedNodeName } from '../node-view/node.ts';
+import { nodeStep } from '../node-view/node-step.ts';
+import { askNodes, askService } from '../node-view/queries.ts';
 import { type ObservedNodes, ownNode } from './own-node.ts';
-import { askNodes, askService } from './queries.ts';
 import { nodeIsReady, nodeWait, withReadyNode } from './readiness.ts';
 
 interface Observed extends ObservedNodes {

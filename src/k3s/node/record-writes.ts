@@ -5,10 +5,10 @@ import { type ClusterRecord, holdsServers } from '../facts/cluster-record.ts';
 import { markerPaths } from '../facts/earlier-markers.ts';
 import { serverIdentity } from '../facts/server-identity.ts';
 import { guardPath, installGuard, removeGuard, replaceFileFunction } from '../facts/start-guard.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
 import type { ClusterIdentity, ObservedIdentities } from '../planner/cluster-identity.ts';
 import { desiredRecord, type RecordChanges, recordChanges } from '../planner/desired-records.ts';
 import { clusterRecordPath } from '../rules/paths.ts';
-import type { K3sNodeView } from './node-view.ts';
 
 /** The query and the actions with which steps read and write the cluster record. */
 

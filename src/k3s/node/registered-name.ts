@@ -4,16 +4,21 @@ import { type Refuse, refuseWith } from '../../engine/step.ts';
 import type { Installation } from '../facts/installation.ts';
 import { configPartsFolder } from '../facts/kept.ts';
 import { kubeletCertificatePath, type NodeIdentity } from '../facts/node-identity.ts';
+import { desiredUnit, installedUnit } from '../node-view/effective-unit.ts';
+import {
+  type ConfigFiles,
+  desiredSettings,
+  installedSettings,
+  readsOtherConfig,
+} from '../node-view/host-settings.ts';
+import { nodeNameFrom } from '../node-view/node.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
+import { k3sSetting } from '../node-view/written-settings.ts';
 import { configOf } from '../rules/config-text.ts';
 import { effectiveSetting, isSet, type SettingSources } from '../rules/effective-setting.ts';
 import { configFolder, configPath, nodeNamePath } from '../rules/paths.ts';
-import { desiredUnit, installedUnit } from './effective-unit.ts';
 import { nodeNameChanged } from './error-codes.ts';
-import { type ConfigFiles, desiredSettings, installedSettings, readsOtherConfig } from './host-settings.ts';
-import { nodeNameFrom } from './node.ts';
-import type { K3sNodeView } from './node-view.ts';
 import { renameAdvice } from './rename-advice.ts';
-import { k3sSetting } from './written-settings.ts';
 
 /** The facts that decide the name under which k3s registers at its next start. */
 export interface NameFacts extends ConfigFiles {

@@ -3,13 +3,13 @@ import { change, type Plan, unchanged } from '../../engine/step.ts';
 import { type InUse, isStopped } from '../facts/in-use.ts';
 import { hasMemberData, type ServerData, serverData } from '../facts/server-data.ts';
 import { lastLogLines, type StartState } from '../facts/start.ts';
+import { observedNodeName } from '../node-view/node.ts';
+import { nodeStep } from '../node-view/node-step.ts';
+import { askNodes, askServerData, askService } from '../node-view/queries.ts';
 import { unitName } from '../rules/paths.ts';
 import { answeringServer } from './cluster-nodes.ts';
 import { withProcess } from './facts/with-process.ts';
-import { observedNodeName } from './node.ts';
-import { nodeStep } from './node-step.ts';
 import type { ObservedNodes } from './own-node.ts';
-import { askNodes, askServerData, askService } from './queries.ts';
 import { startAction } from './service.ts';
 import { failureReason, startFailure, startProgress, withAdvice } from './start-failure.ts';
 

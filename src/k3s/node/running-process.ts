@@ -2,13 +2,13 @@ import type { Notice } from '../../engine/step.ts';
 import type { InstalledBinary } from '../facts/binary.ts';
 import type { Installation } from '../facts/installation.ts';
 import type { K3sNode } from '../facts/nodes.ts';
+import { installedUnit } from '../node-view/effective-unit.ts';
+import { readsOtherConfig } from '../node-view/host-settings.ts';
 import { effectiveSetting, isSet, type SettingSources } from '../rules/effective-setting.ts';
 import { binaryPath } from '../rules/paths.ts';
 import { readFlags, switches } from '../rules/read-flags.ts';
 import { compareVersions, parseVersion } from '../rules/version.ts';
-import { installedUnit } from './effective-unit.ts';
 import { restartPending } from './error-codes.ts';
-import { readsOtherConfig } from './host-settings.ts';
 
 /**
  * Compares the running k3s with its files where timestamps show nothing: after a file was deleted, or replaced with an older one.

@@ -3,9 +3,9 @@ import { ask } from '../../engine/fact.ts';
 import { change, unchanged } from '../../engine/step.ts';
 import { decidesDomain, wrongDomain } from '../facts/selinux-domain.ts';
 import { describeLabels, wrongLabels } from '../facts/selinux-labels.ts';
+import { nodeStep } from '../node-view/node-step.ts';
 import { type LabelledPlaces, labelFunctions } from '../rules/labelled-paths.ts';
 import { binaryPath, keptFolder } from '../rules/paths.ts';
-import { nodeStep } from './node-step.ts';
 
 export const k3sSelinuxLabelsStep = nodeStep({
   name: 'k3s_selinux_labels',

@@ -6,15 +6,16 @@ import { type Installation, installation } from '../facts/installation.ts';
 import { type NodeIdentity, nodeIdentity } from '../facts/node-identity.ts';
 import { k3sNodes, nodeNamed } from '../facts/nodes.ts';
 import { type WrittenFiles, writtenFiles } from '../facts/written-files.ts';
-import { type FetchedSettings, fetchedSettingsOf } from '../rules/fetched-settings.ts';
+import { askKeptPorts, keptPort } from '../network/api-address.ts';
+import { installedUnit } from '../node-view/effective-unit.ts';
+import { desiredSettings, installedSettings, readsOtherConfig } from '../node-view/host-settings.ts';
+import { observedNodeName } from '../node-view/node.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
+import { inDataFolder } from '../node-view/queries.ts';
 import { binaryPath, configPath } from '../rules/paths.ts';
-import { askKeptPorts, keptPort } from './api-address.ts';
+import { type FetchedSettings, fetchedSettingsOf } from '../settings/fetched-settings.ts';
 import { answeringServer, firstServerOf, type NodesByServer } from './cluster-nodes.ts';
-import { installedUnit } from './effective-unit.ts';
 import { type SettingsRecord, settingsRecord } from './facts/settings-record.ts';
-import { desiredSettings, installedSettings, readsOtherConfig } from './host-settings.ts';
-import { type K3sNodeView, observedNodeName } from './node.ts';
-import { inDataFolder } from './queries.ts';
 import { reportedSettings } from './running-process.ts';
 
 /** The settings that each server gives to agents that start: now, and after `fleet up`. */

@@ -1,12 +1,12 @@
-import type { Secret } from '../../core/secret.ts';
-import { MASK } from '../../core/secret-places.ts';
+import type { Secret } from '../../core/secrets/secret.ts';
+import { MASK } from '../../core/secrets/secret-places.ts';
 import type { HostView, ShortDiff } from '../../engine/step.ts';
-import { argsWithoutSecrets } from '../rules/command-line.ts';
-import { isKeptByInstallScript, splitAssignment } from '../rules/env-file.ts';
+import { agentNoProxy } from '../network/agent-no-proxy.ts';
+import { k3sNode } from '../node-view/node.ts';
 import { unitName } from '../rules/paths.ts';
 import { readFlags } from '../rules/read-flags.ts';
-import { agentNoProxy } from './agent-no-proxy.ts';
-import { k3sNode } from './node.ts';
+import { argsWithoutSecrets } from '../systemd/command-line.ts';
+import { isKeptByInstallScript, splitAssignment } from '../systemd/env-file.ts';
 import { secretsOfVariables } from './shown-settings.ts';
 
 /** The flags and variables that the inventory sets for a service that is not installed yet. */

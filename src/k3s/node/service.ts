@@ -13,6 +13,7 @@ import {
   unchanged,
   unchangedBut,
 } from '../../engine/step.ts';
+import { askSpace, type ObservedSpace, whyNoRestart } from '../disk/space.ts';
 import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
 import { issuedLifetimeDays, type NodeCertificates } from '../facts/certificates.ts';
 import { type EtcdHealth, etcdHealth } from '../facts/etcd-health.ts';
@@ -25,6 +26,13 @@ import type { ServerData } from '../facts/server-data.ts';
 import { loggedRemoval } from '../facts/server-report.ts';
 import { type StartState, startState } from '../facts/start.ts';
 import { inputOf } from '../inventory/operation-inputs.ts';
+import { followAddress, mayHaveMoved } from '../network/follow-address.ts';
+import { installedUnit } from '../node-view/effective-unit.ts';
+import { askConfigFiles, type ConfigFiles, installedSettings } from '../node-view/host-settings.ts';
+import { k3sNode, observedNodeName } from '../node-view/node.ts';
+import { nodeStep } from '../node-view/node-step.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
+import { askCertificates, askNodes, askServerData, askService } from '../node-view/queries.ts';
 import { membersAmong, restartProblem } from '../planner/may-server-stop.ts';
 import { binaryPath, runningUnit, unitName } from '../rules/paths.ts';
 import { inputsChange } from '../rules/startup-inputs.ts';
@@ -39,21 +47,14 @@ import {
   touchesOfRenewal,
 } from './certificate-renewal.ts';
 import { answeringServer, nodeListWithVotes } from './cluster-nodes.ts';
-import { installedUnit } from './effective-unit.ts';
 import { whyNotReady } from './facts/ready.ts';
 import { hasFinishedStarting } from './facts/start-probes.ts';
-import { followAddress, mayHaveMoved } from './follow-address.ts';
-import { askConfigFiles, type ConfigFiles, installedSettings } from './host-settings.ts';
 import { importsBeforeStart } from './import-watch.ts';
-import { type K3sNodeView, k3sNode, observedNodeName } from './node.ts';
 import { hasAddressOf } from './node-owner.ts';
-import { nodeStep } from './node-step.ts';
 import { isNodeMissing, type ObservedNodes, ownNode } from './own-node.ts';
-import { askCertificates, askNodes, askServerData, askService } from './queries.ts';
 import { holdsEtcd, nodeWait, withReadyNode } from './readiness.ts';
 import { runsOtherVersion, staleFlagsNotice } from './running-process.ts';
 import { restoreLabels } from './selinux-labels.ts';
-import { askSpace, type ObservedSpace, whyNoRestart } from './space.ts';
 import { startFailure, startProgress, withAdvice } from './start-failure.ts';
 import { failsWithK3s } from './start-fault.ts';
 import { stoppedService, waitUnlessBlocked } from './wait-obstacles.ts';

@@ -1,6 +1,6 @@
-import { maskSecretArguments } from '../../core/given-secrets.ts';
-import { Secret, secretsIn } from '../../core/secret.ts';
-import { MASK } from '../../core/secret-places.ts';
+import { maskSecretArguments } from '../../core/secrets/given-secrets.ts';
+import { Secret, secretsIn } from '../../core/secrets/secret.ts';
+import { MASK } from '../../core/secrets/secret-places.ts';
 import type { HostView, ShortDiff } from '../../engine/step.ts';
 
 /** The secrets in these variables of a host: values of a vault or of sops, and passwords that their position gives away. */

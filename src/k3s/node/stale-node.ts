@@ -2,13 +2,13 @@ import { dangerSubject } from '../../engine/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, refuse, unchanged } from '../../engine/step.ts';
 import { hasNodePassword, notJoinedYet } from '../facts/node-password.ts';
+import { observedNodeName } from '../node-view/node.ts';
+import { nodeStep } from '../node-view/node-step.ts';
+import { askNodes, askServerData } from '../node-view/queries.ts';
 import { answeringServer, withoutNode } from './cluster-nodes.ts';
 import { lacksMemberData } from './member-data.ts';
-import { observedNodeName } from './node.ts';
 import { hasAddressOf, whyNotOwnNode } from './node-owner.ts';
 import { deleteNode } from './node-removal.ts';
-import { nodeStep } from './node-step.ts';
-import { askNodes, askServerData } from './queries.ts';
 
 /**
  * k3s refuses a reinstalled machine that returns under its old name while its Node, its node password or its etcd member exist.

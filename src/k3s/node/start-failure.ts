@@ -1,7 +1,7 @@
 import { isSame, type StartState } from '../facts/start.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
 import { causeOf, causeText, type LogCause } from '../rules/log-causes.ts';
 import { advisedNode } from './advised-node.ts';
-import type { K3sNodeView } from './node-view.ts';
 
 /** What a start waits for, as one short sentence. */
 export function startProgress({ state, ending, complaint }: StartState): string {

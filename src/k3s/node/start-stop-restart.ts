@@ -5,12 +5,19 @@ import { type Action, waitUntil } from '../../engine/action.ts';
 import { dangerSubject } from '../../engine/danger.ts';
 import { askStable } from '../../engine/fact.ts';
 import { change, type HostView, type Plan, refuse, refuseWith, unchanged } from '../../engine/step.ts';
+import { noSpaceToStartAgain } from '../disk/error-codes.ts';
+import { askSpace, etcdCopyNeeds, lackOfSpace, type ObservedSpace, whyNoRestart } from '../disk/space.ts';
 import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
 import type { NodeCertificates } from '../facts/certificates.ts';
 import { authorityExpired } from '../facts/error-codes.ts';
 import { type InUse, isStopped } from '../facts/in-use.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { startState } from '../facts/start.ts';
+import { askConfigFiles, type ConfigFiles, installedSettings } from '../node-view/host-settings.ts';
+import { k3sStep } from '../node-view/k3s-step.ts';
+import { k3sNode, observedNodeName } from '../node-view/node.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
+import { askCertificates, askServerData, askService } from '../node-view/queries.ts';
 import {
   apiInterrupted,
   membersAmong,
@@ -26,14 +33,9 @@ import {
   nodesForQuorumCheck,
   touchesOfRenewal,
 } from './certificate-renewal.ts';
-import { noSpaceToStartAgain } from './error-codes.ts';
 import { endPodContainers, externalRuntimeOf, runtimeCheck } from './external-runtime.ts';
-import { askConfigFiles, type ConfigFiles, installedSettings } from './host-settings.ts';
 import { placesOf, uninstallExclusionsOf } from './k3s-places.ts';
-import { k3sStep } from './k3s-step.ts';
 import { createsSecondCluster } from './member-data.ts';
-import { type K3sNodeView, k3sNode, observedNodeName } from './node.ts';
-import { askCertificates, askServerData, askService } from './queries.ts';
 import {
   askServers,
   currentNodes,
@@ -43,7 +45,6 @@ import {
   withReadyNode,
 } from './readiness.ts';
 import { restartRefusal, startAction, startWait } from './service.ts';
-import { askSpace, etcdCopyNeeds, lackOfSpace, type ObservedSpace, whyNoRestart } from './space.ts';
 import { stopAction, stopDeadlineMs } from './stop-action.ts';
 import { stopPods } from './uninstall.ts';
 

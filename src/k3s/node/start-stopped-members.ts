@@ -1,10 +1,10 @@
 import { change, unchanged } from '../../engine/step.ts';
 import { isStopped } from '../facts/in-use.ts';
 import { hasMemberData, type ServerData } from '../facts/server-data.ts';
+import { nodeStep } from '../node-view/node-step.ts';
+import { askServersData, askService } from '../node-view/queries.ts';
 import { unitName } from '../rules/paths.ts';
 import { quorumOf } from '../rules/quorum.ts';
-import { nodeStep } from './node-step.ts';
-import { askServersData, askService } from './queries.ts';
 import { startAction } from './service.ts';
 
 /**

@@ -7,13 +7,13 @@ import { ask } from '../../engine/fact.ts';
 import { change, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type InUse, withNewer } from '../facts/in-use.ts';
 import { isWritten, type WrittenFiles, withWritten, writtenFiles } from '../facts/written-files.ts';
+import { k3sStep } from '../node-view/k3s-step.ts';
+import { k3sNode } from '../node-view/node.ts';
+import { askService } from '../node-view/queries.ts';
 import { configFolder, startupFilesFolder } from '../rules/paths.ts';
 import { configName } from './config-file.ts';
 import { type PresentFile, presentStartupFiles } from './facts/startup-files.ts';
-import { k3sStep } from './k3s-step.ts';
-import { k3sNode } from './node.ts';
 import { hiddenDiff, removeManagedFile } from './owned-file.ts';
-import { askService } from './queries.ts';
 import { makeFolder, rootFile } from './root-files.ts';
 import { recordWritten } from './written-record.ts';
 

@@ -3,7 +3,7 @@ import type { Run } from '../../engine/action.ts';
 import { deleteWhileWalking } from '../facts/own-files.ts';
 import { removeGuard } from '../facts/start-guard.ts';
 import { configuredDataFolder, type K3sPlaces, type K3sTraces, walkOfAllFiles } from '../facts/traces.ts';
-import { ciliumPins, pluginDevices, pluginRules } from '../rules/network-plugins.ts';
+import { ciliumPins, pluginDevices, pluginRules } from '../network/rules/network-plugins.ts';
 import { killallPath } from '../rules/paths.ts';
 import { endingPods, endPods } from './end-pods.ts';
 import { killSandboxes, ownContainerd } from './own-containerd.ts';

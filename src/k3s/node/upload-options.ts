@@ -3,10 +3,10 @@ import type { Origin, Upload, UploadPace } from '../../engine/action.ts';
 import { proxyFor } from '../../engine/http/proxy.ts';
 import type { HostView } from '../../engine/step.ts';
 import type { NodeSettings } from '../inventory/settings.ts';
-import { isLoopback } from '../network/address-kinds.ts';
-import { splitAssignment } from '../rules/env-file.ts';
-import { writtenNetworkOf } from './addresses.ts';
-import type { K3sNodeView } from './node.ts';
+import { writtenNetworkOf } from '../network/addresses.ts';
+import { isLoopback } from '../network/rules/address-kinds.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
+import { splitAssignment } from '../systemd/env-file.ts';
 
 /** The inventory's concurrency and rate limits for uploads from the control node. */
 function uploadLimits({ uploads, uploadRate }: NodeSettings): UploadPace {

@@ -4,15 +4,15 @@ import { dangerSubject } from '../../engine/danger.ts';
 import { ask, askStable, type Fact } from '../../engine/fact.ts';
 import { change, type Plan, unchanged } from '../../engine/step.ts';
 import type { Installation } from '../facts/installation.ts';
+import { askConfigFiles, type ConfigFiles } from '../node-view/host-settings.ts';
+import { k3sStep } from '../node-view/k3s-step.ts';
+import { k3sNode } from '../node-view/node.ts';
+import { askInstallation } from '../node-view/queries.ts';
 import { binaryPath } from '../rules/paths.ts';
 import { endingPods, releaseVolumes } from './end-pods.ts';
 import { externalRuntimeOf } from './external-runtime.ts';
-import { askConfigFiles, type ConfigFiles } from './host-settings.ts';
-import { k3sStep } from './k3s-step.ts';
-import { k3sNode } from './node.ts';
 import { ownContainerd } from './own-containerd.ts';
 import { type VolumeKind, volumeKinds, volumeQueries } from './pod-volumes.ts';
-import { askInstallation } from './queries.ts';
 
 const args = argumentsOf(['kind'], {
   kind: choice(

@@ -1,12 +1,12 @@
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import type { Installation } from '../facts/installation.ts';
+import { desiredUnit } from '../node-view/effective-unit.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
 import { configOf } from '../rules/config-text.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
-import { splitAssignment } from '../rules/env-file.ts';
 import { configPath } from '../rules/paths.ts';
 import { readFlags } from '../rules/read-flags.ts';
-import { desiredUnit } from './effective-unit.ts';
-import type { K3sNodeView } from './node.ts';
+import { splitAssignment } from '../systemd/env-file.ts';
 
 /** A token that the user set outside the variable `token`. fleet does not change it. */
 export interface WrittenToken {

@@ -1,4 +1,4 @@
-import { secretsIn } from '../../core/secret.ts';
+import { secretsIn } from '../../core/secrets/secret.ts';
 import { accessTo, type ConnectionDefaults } from '../../engine/hosts/access.ts';
 import type { OpenConnection } from '../../engine/hosts/sessions.ts';
 import { type OperationContext, warn } from './context.ts';

@@ -1,7 +1,7 @@
 import type { PromptQuestion } from '../../ansible/playbook/vars-prompt.ts';
 import { deferred } from '../../core/deferred.ts';
 import type { FleetError, Problem } from '../../core/errors.ts';
-import type { Secret } from '../../core/secret.ts';
+import type { Secret } from '../../core/secrets/secret.ts';
 import type { StampedEvent } from '../../engine/event.ts';
 import type { SharedLogins } from '../../ssh/shared-logins.ts';
 

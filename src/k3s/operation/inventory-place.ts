@@ -7,9 +7,10 @@ import { ifReadable } from '../../core/or-else.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { SettingValues } from '../../engine/hosts/setting-values.ts';
 import type { AnyStep } from '../../engine/step.ts';
+import { noSpace } from '../disk/error-codes.ts';
 import { positionInValue } from '../inventory/position-in-value.ts';
 import { settingOf } from '../inventory/variables.ts';
-import { noSpace, rolledBack, startFailed } from '../node/error-codes.ts';
+import { rolledBack, startFailed } from '../node/error-codes.ts';
 import { causeOf } from '../rules/log-causes.ts';
 import { binaryPath, configPath, type Role, registriesPath, startupFilesFolder } from '../rules/paths.ts';
 

@@ -6,7 +6,7 @@ import type { AskPassword } from '../../ansible/inventory/vault-passwords.ts';
 import type { StepLibrary } from '../../ansible/playbook/step-library.ts';
 import type { ErrorCode } from '../../core/declare-error.ts';
 import { type FleetError, type Place, usageError } from '../../core/errors.ts';
-import type { Redactor, Secret } from '../../core/secret.ts';
+import type { Redactor, Secret } from '../../core/secrets/secret.ts';
 import { visible } from '../../core/terminal-text.ts';
 import type { Fleet, Host, Variables } from '../../engine/fleet.ts';
 import type { ConnectionDefaults } from '../../engine/hosts/access.ts';
@@ -15,7 +15,8 @@ import type { WaveSource } from '../../engine/waves.ts';
 import type { AskSecret } from '../../ssh/private-keys.ts';
 import type { Checkout } from '../checkout/checkout.ts';
 import type { Cluster } from '../inventory/cluster.ts';
-import { type K3sNodeView, k3sNode } from '../node/node.ts';
+import { k3sNode } from '../node-view/node.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
 import type { OperationContext } from './context.ts';
 import { limitMeaningless, type WholeClusterOperation } from './error-codes.ts';
 

@@ -9,8 +9,8 @@ import { viewOf } from '../../engine/step.ts';
 import { type Cluster, firstNodeOf } from '../inventory/cluster.ts';
 import { podNetworkBroken } from '../network/probe/error-codes.ts';
 import { type TestRequest, testPodNetwork } from '../network/probe/pod-network-test.ts';
-import { k3sNode } from '../node/node.ts';
 import { servesApi, usesCustomCni } from '../node/readiness.ts';
+import { k3sNode } from '../node-view/node.ts';
 import { note, type OperationContext, unlessAborted, warn } from './context.ts';
 
 /** A node is Ready before flannel, kube-proxy and its tunnels to the servers have caught up. */

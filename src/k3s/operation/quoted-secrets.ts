@@ -2,8 +2,8 @@ import type { ErrorCode } from '../../core/declare-error.ts';
 import type { Problem } from '../../core/errors.ts';
 import { orElse } from '../../core/or-else.ts';
 import { readRegularFile, textOfFile, userFile } from '../../core/readable.ts';
-import type { Redactor } from '../../core/secret.ts';
-import { isSecretName, MASK, secretSpans } from '../../core/secret-places.ts';
+import type { Redactor } from '../../core/secrets/secret.ts';
+import { isSecretName, MASK, secretSpans } from '../../core/secrets/secret-places.ts';
 import { shortenedProblem } from '../../core/shortened.ts';
 import { originOf } from '../../engine/event.ts';
 

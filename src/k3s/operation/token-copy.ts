@@ -1,6 +1,6 @@
 import { getsOwnToken } from '../node/agent-token.ts';
-import { k3sSetting } from '../node/written-settings.ts';
 import { writtenTokens } from '../node/written-token.ts';
+import { k3sSetting } from '../node-view/written-settings.ts';
 import { type OperationContext, warn } from './context.ts';
 import { tokenOnlyOnServers } from './error-codes.ts';
 import { type LoadedCluster, nodeViewOf } from './loaded-cluster.ts';

@@ -1,4 +1,4 @@
-import type { Secret } from '../../core/secret.ts';
+import type { Secret } from '../../core/secrets/secret.ts';
 import type { OldToken } from '../facts/old-tokens.ts';
 import { caHashOf, passwordOf } from '../rules/membership.ts';
 

@@ -1,18 +1,18 @@
 import { isIP } from 'node:net';
 import { type Network, parseNetwork } from '../../core/ip.ts';
 import { isInnerInterface } from '../facts/firewall.ts';
-import { clusterCidrStrings, clusterNetworks } from '../node/cluster-networks.ts';
-import { cidrText } from '../rules/cidr.ts';
-import { isSet } from '../rules/effective-setting.ts';
+import { clusterCidrStrings, clusterNetworks } from '../network/cluster-networks.ts';
+import { cidrText } from '../network/rules/cidr.ts';
 import {
   type NetworkProblem,
   type NetworkSettings,
   networkFixText,
   networksOf,
-} from '../rules/network-settings.ts';
-import { networkProblems } from '../rules/networks.ts';
-import { addressText, clashOf, freeValue, missingFamilies } from '../rules/node-addresses.ts';
-import { isInAllocatedSubnet } from '../rules/pod-networks.ts';
+} from '../network/rules/network-settings.ts';
+import { networkProblems } from '../network/rules/networks.ts';
+import { addressText, clashOf, freeValue, missingFamilies } from '../network/rules/node-addresses.ts';
+import { isInAllocatedSubnet } from '../network/rules/pod-networks.ts';
+import { isSet } from '../rules/effective-setting.ts';
 import type { CheckQueries } from './check-query.ts';
 import { addressesOf, type CheckedHost, configQueries, isFresh, runs } from './checked-host.ts';
 import { defineCheck } from './define-check.ts';

@@ -1,5 +1,5 @@
 import { parseNetwork } from '../../core/ip.ts';
-import { withSecretsRevealed } from '../../core/secret.ts';
+import { withSecretsRevealed } from '../../core/secrets/secret.ts';
 import { isInnerInterface } from '../facts/firewall.ts';
 import { withoutIscsi } from '../host/longhorn.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
@@ -9,7 +9,7 @@ import { managerPlacement } from '../inventory/charts/known/longhorn.ts';
 import { bgpProblems, type Pool, poolsOf, releaseProblems } from '../inventory/charts/known/problems.ts';
 import { labelsAndTaints, tolerates } from '../inventory/charts/known/scheduling.ts';
 import { writtenNode } from '../inventory/written-node.ts';
-import { clusterCharts, iscsiFor } from '../node/cluster-charts.ts';
+import { clusterCharts, iscsiFor } from '../node-view/cluster-charts.ts';
 import { hasFeature } from '../rules/k3s-features.ts';
 import { archOf } from '../rules/version.ts';
 import { type CheckedHost, isFresh } from './checked-host.ts';

@@ -3,7 +3,8 @@ import type { AnyFact, ControlFact } from '../../engine/fact.ts';
 import type { Fleet } from '../../engine/fleet.ts';
 import type { HostView } from '../../engine/step.ts';
 import type { NodeSettings } from '../inventory/settings.ts';
-import { type K3sNodeView, k3sNode, sharedByNodes } from '../node/node.ts';
+import { k3sNode, sharedByNodes } from '../node-view/node.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
 
 /**
  * A query of a preflight check: a fact, or a function that makes one from the settings of a node. `fleet up` runs the fact of each node

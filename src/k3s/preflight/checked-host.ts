@@ -10,16 +10,17 @@ import { installation } from '../facts/installation.ts';
 import { keptFleetConfig } from '../facts/kept-config.ts';
 import { writtenFiles } from '../facts/written-files.ts';
 import { type Preparation, preparationOf } from '../host/preparation.ts';
-import type { ClusterNetwork, NodeNetwork } from '../network/cluster-network.ts';
-import type { PodNetworkResult } from '../network/probe/pod-network-test.ts';
 import {
   clusterNetwork,
   type NetworkReports,
   nodeIn,
   type ObservedNetwork,
   reportOf,
-} from '../node/addresses.ts';
-import { type K3sNodeView, k3sNode } from '../node/node.ts';
+} from '../network/addresses.ts';
+import type { ClusterNetwork, NodeNetwork } from '../network/cluster-network.ts';
+import type { PodNetworkResult } from '../network/probe/pod-network-test.ts';
+import { k3sNode } from '../node-view/node.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
 import { configPath, type Role } from '../rules/paths.ts';
 import type { K3sVersion } from '../rules/version.ts';
 import { type CheckQueries, perNode, type ResultsOf } from './check-query.ts';

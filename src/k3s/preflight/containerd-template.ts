@@ -1,7 +1,7 @@
 import { ask } from '../../engine/fact.ts';
 import { type ImpactCheck, impactCheck } from '../../engine/impact.ts';
-import type { K3sNodeView } from '../node/node.ts';
-import { k3sSetting } from '../node/written-settings.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
+import { k3sSetting } from '../node-view/written-settings.ts';
 import { hasFeature } from '../rules/k3s-features.ts';
 import type { K3sVersion } from '../rules/version.ts';
 import { containerdTemplateOutdated } from './error-codes.ts';

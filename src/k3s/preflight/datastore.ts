@@ -1,11 +1,11 @@
 import { type PortState, tcpPort } from '../../ansible/facts/port.ts';
 import { ask, type Queries } from '../../engine/fact.ts';
 import { type HostView, type Plan, refuseWith, unchanged, unchangedBut } from '../../engine/step.ts';
-import { k3sNode } from '../node/node.ts';
-import { nodeStep } from '../node/node-step.ts';
-import { k3sSetting } from '../node/written-settings.ts';
-import { flagValue } from '../rules/command-line.ts';
+import { k3sNode } from '../node-view/node.ts';
+import { nodeStep } from '../node-view/node-step.ts';
+import { k3sSetting } from '../node-view/written-settings.ts';
 import { assumedRelease, isNewerThanKnown } from '../rules/supported-releases.ts';
+import { flagValue } from '../systemd/command-line.ts';
 import {
   datastoreEndpointMalformed,
   datastoreInMemory,

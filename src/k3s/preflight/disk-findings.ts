@@ -5,13 +5,13 @@ import {
   shortageOn,
   shortageText,
 } from '../../engine/hosts/file-systems.ts';
+import { pressureAfter } from '../disk/disk-pressure.ts';
+import { diskPressure } from '../disk/error-codes.ts';
+import { askSpace } from '../disk/space.ts';
 import { oldData } from '../facts/old-data.ts';
 import { type NodeSpace, type SpaceUse, spaceUses } from '../facts/space.ts';
-import { pressureAfter } from '../node/disk-pressure.ts';
-import { diskPressure } from '../node/error-codes.ts';
 import { oldDataWarnings } from '../node/old-data.ts';
-import { askSpace } from '../node/space.ts';
-import { k3sSetting } from '../node/written-settings.ts';
+import { k3sSetting } from '../node-view/written-settings.ts';
 import { perNode } from './check-query.ts';
 import { type CheckedHost, isFresh } from './checked-host.ts';
 import { defineCheck } from './define-check.ts';

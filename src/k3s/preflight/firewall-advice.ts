@@ -2,7 +2,7 @@ import type { Filter } from '../host/facts/closed-paths.ts';
 import { type FirewallNeeds, openingText, vrrpText } from '../host/firewall-needs.ts';
 import type { Path } from '../host/firewall-paths.ts';
 import { type FirewallVerdict, hasApiClients } from '../host/firewall-verdict.ts';
-import { portText } from '../rules/network-needs.ts';
+import { portText } from '../network/rules/network-needs.ts';
 import type { CheckedHost } from './checked-host.ts';
 
 /** Paths that one filter of a node closes, and that `fleet up` does not open. */

@@ -12,11 +12,11 @@ import {
   untestedText,
 } from '../host/firewall-verdict.ts';
 import { settingOf } from '../inventory/variables.ts';
-import { mayHaveKeptPort } from '../node/api-address.ts';
-import type { K3sNodeView } from '../node/node.ts';
+import { mayHaveKeptPort } from '../network/api-address.ts';
+import { containsNetwork } from '../network/rules/network-needs.ts';
 import { usesCustomCni } from '../node/readiness.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
-import { containsNetwork } from '../rules/network-needs.ts';
 import { fleetConfigPath } from '../rules/paths.ts';
 import { perNode } from './check-query.ts';
 import { type CheckedHost, isFresh, runs } from './checked-host.ts';

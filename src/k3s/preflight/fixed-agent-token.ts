@@ -1,11 +1,11 @@
-import type { Secret } from '../../core/secret.ts';
+import type { Secret } from '../../core/secrets/secret.ts';
 import { type HostView, type Refuse, refuseWith } from '../../engine/step.ts';
 import type { Installation } from '../facts/installation.ts';
 import type { ServerData } from '../facts/server-data.ts';
-import { type ConfigFiles, desiredSettings, installedSettings } from '../node/host-settings.ts';
 import { completeEnv } from '../node/install-environment.ts';
-import type { K3sNodeView } from '../node/node.ts';
-import { k3sSetting, writtenSettings } from '../node/written-settings.ts';
+import { type ConfigFiles, desiredSettings, installedSettings } from '../node-view/host-settings.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
+import { k3sSetting, writtenSettings } from '../node-view/written-settings.ts';
 import { effectiveSetting, type SettingSources } from '../rules/effective-setting.ts';
 import { passwordOf } from '../rules/membership.ts';
 import { agentTokenChanged, agentTokensDiffer } from './error-codes.ts';

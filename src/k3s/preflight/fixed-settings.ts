@@ -17,23 +17,22 @@ import type { ServerData } from '../facts/server-data.ts';
 import { whyNotRename } from '../host/host-name.ts';
 import { preparationOf } from '../host/preparation.ts';
 import { inputOf, replacesData } from '../inventory/operation-inputs.ts';
+import { normalCidrs } from '../network/rules/cidr.ts';
+import { clusterDnsOf, serviceNetwork } from '../network/rules/cluster-dns.ts';
 import { tokenFile } from '../node/facts/token-file.ts';
+import { takeoverNotice } from '../node/takeover/inventory-lines.ts';
+import { writtenTokens } from '../node/written-token.ts';
 import {
   askConfigFiles,
   type ConfigFiles,
   dataDirOf,
   desiredSettings,
   installedSettings,
-} from '../node/host-settings.ts';
-import type { K3sNodeView } from '../node/node.ts';
-import { nodeStep } from '../node/node-step.ts';
-import { askIdentity, askInstallation, askServersData } from '../node/queries.ts';
-import { takeoverNotice } from '../node/takeover/inventory-lines.ts';
-import { type ObservedTakeover, takeoverQueries, whyNotTakeOver } from '../node/takeover/unapproved-loss.ts';
-import { writtenTokens } from '../node/written-token.ts';
+} from '../node-view/host-settings.ts';
+import { nodeStep } from '../node-view/node-step.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
+import { askIdentity, askInstallation, askServersData } from '../node-view/queries.ts';
 import { bootstrapTokenIn } from '../rules/bootstrap-token.ts';
-import { normalCidrs } from '../rules/cidr.ts';
-import { clusterDnsOf, serviceNetwork } from '../rules/cluster-dns.ts';
 import { effectiveSetting, type SettingSources } from '../rules/effective-setting.ts';
 import { tokenDiffers } from '../rules/error-codes.ts';
 import { hasFeature } from '../rules/k3s-features.ts';
@@ -52,6 +51,7 @@ import {
 } from './error-codes.ts';
 import { type ObservedAgentToken, whyNotAgentToken } from './fixed-agent-token.ts';
 import { datastoreEndpoint } from './rules/datastore-endpoint.ts';
+import { type ObservedTakeover, takeoverQueries, whyNotTakeOver } from './unapproved-loss.ts';
 
 interface Observed extends ConfigFiles, ObservedAgentToken, ObservedTakeover {
   readonly name: NodeIdentity;

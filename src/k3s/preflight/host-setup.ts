@@ -1,7 +1,7 @@
 import type { Installation } from '../facts/installation.ts';
-import { type ConfigFiles, desiredSettings, installedSettings } from '../node/host-settings.ts';
-import type { K3sNodeView } from '../node/node.ts';
-import { replacedComponents, writtenSettings } from '../node/written-settings.ts';
+import { type ConfigFiles, desiredSettings, installedSettings } from '../node-view/host-settings.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
+import { replacedComponents, writtenSettings } from '../node-view/written-settings.ts';
 import { effectiveSetting, type SettingSources } from '../rules/effective-setting.ts';
 import { registriesPath, startupFilesFolder } from '../rules/paths.ts';
 import { hostRequirements, isPath, type Requirement } from './rules/host-requirements.ts';

@@ -2,7 +2,7 @@ import { isIPv6 } from 'node:net';
 import { isInnerInterface } from '../facts/firewall.ts';
 import { interfacesNeedingIpv6, ipv6Switches, ipv6Unneeded } from '../host/facts/ipv6-switches.ts';
 import { withoutIpv6 } from '../host/ipv6.ts';
-import { needsIpv6 } from '../node/cluster-networks.ts';
+import { needsIpv6 } from '../network/cluster-networks.ts';
 import type { CheckQueries } from './check-query.ts';
 import type { CheckedHost } from './checked-host.ts';
 import { defineCheck } from './define-check.ts';

@@ -1,6 +1,6 @@
 import { differingKernelParameters, kubeletInContainer } from '../facts/kubelet-host.ts';
 import { parametersText, setOnContainerHost, unsettableParameters } from '../host/kubelet-kernel.ts';
-import { writtenSettings } from '../node/written-settings.ts';
+import { writtenSettings } from '../node-view/written-settings.ts';
 import { componentFlags } from '../rules/component-settings.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
 import { protectsKernelDefaults, runsKubelet } from '../rules/kubelet-kernel.ts';

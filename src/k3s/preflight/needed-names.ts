@@ -1,11 +1,11 @@
 import { isIP } from 'node:net';
 import { asDict } from '../../core/dict.ts';
-import { balancedEndpoint } from '../node/api-address.ts';
-import { addressOf, type K3sNodeView } from '../node/node.ts';
-import { k3sSetting } from '../node/written-settings.ts';
+import { addressOf, balancedEndpoint } from '../inventory/server-addresses.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
+import { k3sSetting } from '../node-view/written-settings.ts';
+import { isMirrored } from '../registries/rules/registry-endpoints.ts';
 import { configOf } from '../rules/config-text.ts';
 import type { Role } from '../rules/paths.ts';
-import { isMirrored } from '../rules/registry-endpoints.ts';
 import { datastoreEndpoint } from './rules/datastore-endpoint.ts';
 
 /** A name that k3s on a node must resolve. */

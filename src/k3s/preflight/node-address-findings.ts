@@ -1,9 +1,9 @@
 import { isIP } from 'node:net';
 import { oncePer } from '../../core/once-per.ts';
 import { listeners } from '../facts/preflight.ts';
-import { isPublic } from '../network/address-kinds.ts';
 import { etcdAdvice, natAdvice, sharedNetworkAdvice } from '../network/advice.ts';
 import type { AddressProblem, NodeNetwork } from '../network/cluster-network.ts';
+import { isPublic } from '../network/rules/address-kinds.ts';
 import { type CheckedHost, networkOf } from './checked-host.ts';
 import { defineCheck } from './define-check.ts';
 import { error, type Problem, warning } from './finding.ts';

@@ -4,7 +4,7 @@ import { manualInstallHint } from '../../ansible/facts/read-only-system.ts';
 import { readOnlySystem } from '../facts/preflight.ts';
 import { selinuxPolicy } from '../host/facts/selinux-policy.ts';
 import { installerOf } from '../host/selinux-obstacles.ts';
-import { k3sSetting } from '../node/written-settings.ts';
+import { k3sSetting } from '../node-view/written-settings.ts';
 import { firstWithFeature, hasFeature } from '../rules/k3s-features.ts';
 import { archOf } from '../rules/version.ts';
 import { isFresh } from './checked-host.ts';

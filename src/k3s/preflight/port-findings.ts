@@ -1,5 +1,5 @@
 import { oncePer } from '../../core/once-per.ts';
-import { withSecretsRevealed } from '../../core/secret.ts';
+import { withSecretsRevealed } from '../../core/secrets/secret.ts';
 import { commaParts, listed } from '../../core/words.ts';
 import type { Fact } from '../../engine/fact.ts';
 import type { Host } from '../../engine/fleet.ts';
@@ -8,7 +8,7 @@ import { needsOf } from '../host/firewall-needs.ts';
 import { allowsTakeover } from '../inventory/allowed-takeover.ts';
 import { hasChart } from '../inventory/charts/known/has-chart.ts';
 import { nodeMarksOf } from '../inventory/node-marks.ts';
-import { clusterCharts } from '../node/cluster-charts.ts';
+import { clusterCharts } from '../node-view/cluster-charts.ts';
 import { componentFlags } from '../rules/component-settings.ts';
 import { effectiveSetting, type SettingSources } from '../rules/effective-setting.ts';
 import { runsKubelet } from '../rules/kubelet-kernel.ts';

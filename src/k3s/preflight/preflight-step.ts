@@ -6,11 +6,11 @@ import { type HostView, type Plan, refuse, refuseWith, unchanged, unchangedBut }
 import { agentCaChecksum } from '../facts/agent-ca.ts';
 import { askNodes, companions } from '../host/companions.ts';
 import { inputOf, replacesData } from '../inventory/operation-inputs.ts';
-import { askReports, type NetworkReports } from '../node/addresses.ts';
+import { askReports, type NetworkReports } from '../network/addresses.ts';
 import { finalRelease } from '../node/coming-releases.ts';
-import { k3sNode } from '../node/node.ts';
-import { nodeStep } from '../node/node-step.ts';
-import { askRelease, inDataFolder } from '../node/queries.ts';
+import { k3sNode } from '../node-view/node.ts';
+import { nodeStep } from '../node-view/node-step.ts';
+import { askRelease, inDataFolder } from '../node-view/queries.ts';
 import type { K3sVersion } from '../rules/version.ts';
 import { allChecks } from './all-checks.ts';
 import { factOf } from './check-query.ts';

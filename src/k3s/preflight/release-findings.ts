@@ -1,5 +1,5 @@
 import { cgroupBoot } from '../host/facts/cgroup-boot.ts';
-import { k3sSetting } from '../node/written-settings.ts';
+import { k3sSetting } from '../node-view/written-settings.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
 import { hasFeature, k3sFeatures } from '../rules/k3s-features.ts';
 import { runsKubelet } from '../rules/kubelet-kernel.ts';

@@ -16,15 +16,15 @@ import { settingInvalid } from '../inventory/error-codes.ts';
 import { inputOf, replacesData } from '../inventory/operation-inputs.ts';
 import { binaryQueries, isRelease, type ObservedBinary, whyNotRelease } from '../node/binary.ts';
 import { finalRelease } from '../node/coming-releases.ts';
-import { k3sNode } from '../node/node.ts';
-import { nodeStep } from '../node/node-step.ts';
-import { namedRelease } from '../node/queries.ts';
-import { writtenForK3s } from '../node/written-settings.ts';
-import { settingProblems } from '../rules/check-settings.ts';
-import { whyNoEmbeddedRegistry } from '../rules/embedded-registry.ts';
+import { k3sNode } from '../node-view/node.ts';
+import { nodeStep } from '../node-view/node-step.ts';
+import { namedRelease } from '../node-view/queries.ts';
+import { writtenForK3s } from '../node-view/written-settings.ts';
+import { whyNoEmbeddedRegistry } from '../registries/rules/embedded-registry.ts';
 import { type SettingProblem, settingDetails } from '../rules/setting-problem.ts';
 import { assumedRelease, newerVersionWarning } from '../rules/supported-releases.ts';
 import { compareVersions, isChannel, type K3sVersion } from '../rules/version.ts';
+import { settingProblems } from '../settings/check-settings.ts';
 import { containerdTemplateChecks } from './containerd-template.ts';
 import {
   agentNewerThanOutsideServer,

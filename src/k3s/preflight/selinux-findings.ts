@@ -4,7 +4,7 @@ import { wrongLabels } from '../facts/selinux-labels.ts';
 import { isLoaded, selinuxPolicy } from '../host/facts/selinux-policy.ts';
 import { hasPolicyPackage, noPolicyNotice, readOnlyNotice } from '../host/selinux-obstacles.ts';
 import { domainFix, selinuxProblems } from '../host/selinux-problems.ts';
-import { writtenSettings } from '../node/written-settings.ts';
+import { writtenSettings } from '../node-view/written-settings.ts';
 import { perNode } from './check-query.ts';
 import { defineCheck } from './define-check.ts';
 import { type SecurityRules, securityRules } from './facts/security-rules.ts';

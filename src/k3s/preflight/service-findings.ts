@@ -1,7 +1,7 @@
 import { basename } from 'node:path/posix';
 import { quote } from '../../core/shell.ts';
-import { installedUnit } from '../node/effective-unit.ts';
 import { overrideNotice, overridesOf } from '../node/overrides.ts';
+import { installedUnit } from '../node-view/effective-unit.ts';
 import { binaryPath } from '../rules/paths.ts';
 import { configQueries } from './checked-host.ts';
 import { defineCheck } from './define-check.ts';

@@ -1,7 +1,7 @@
 import { viewOf } from '../../engine/step.ts';
 import { lacksRoute, serviceNetworks, serviceRoutesOf } from '../host/service-route.ts';
-import { cidrText } from '../rules/cidr.ts';
-import { networksOf } from '../rules/network-settings.ts';
+import { cidrText } from '../network/rules/cidr.ts';
+import { networksOf } from '../network/rules/network-settings.ts';
 import { networkSettingsOf } from './address-findings.ts';
 import { configQueries } from './checked-host.ts';
 import { defineCheck } from './define-check.ts';

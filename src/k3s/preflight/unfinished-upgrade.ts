@@ -2,7 +2,7 @@ import type { Fact } from '../../engine/fact.ts';
 import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
 import { type InUse, inUse } from '../facts/in-use.ts';
 import { type Kept, kept } from '../facts/kept.ts';
-import type { K3sNodeView } from '../node/node.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
 import type { K3sVersion } from '../rules/version.ts';
 
 /** The facts that show how far the upgrade of a host has come. An unreachable host has none. */

@@ -1,12 +1,12 @@
 import { type ImpactCheck, impactCheck } from '../../engine/impact.ts';
-import { askConfigFiles, desiredSettings } from '../node/host-settings.ts';
-import type { K3sNodeView } from '../node/node.ts';
-import { writtenSettings } from '../node/written-settings.ts';
-import { removedArguments } from '../rules/component-removals.ts';
+import { askConfigFiles, desiredSettings } from '../node-view/host-settings.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
+import { writtenSettings } from '../node-view/written-settings.ts';
 import { configOf } from '../rules/config-text.ts';
 import { settingValues } from '../rules/effective-setting.ts';
 import { configPath } from '../rules/paths.ts';
 import type { K3sVersion } from '../rules/version.ts';
+import { removedArguments } from '../settings/component-removals.ts';
 import { hostFileArgumentRemoved } from './error-codes.ts';
 
 /**

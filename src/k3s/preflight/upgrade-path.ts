@@ -8,9 +8,10 @@ import { askNodes, companions } from '../host/companions.ts';
 import { inputOf } from '../inventory/operation-inputs.ts';
 import { answeringServer, nodeListWithVotes } from '../node/cluster-nodes.ts';
 import { finalRelease } from '../node/coming-releases.ts';
-import { type K3sNodeView, k3sNode } from '../node/node.ts';
-import { nodeStep } from '../node/node-step.ts';
-import { askRelease, askServersData, inDataFolder } from '../node/queries.ts';
+import { k3sNode } from '../node-view/node.ts';
+import { nodeStep } from '../node-view/node-step.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
+import { askRelease, askServersData, inDataFolder } from '../node-view/queries.ts';
 import { etcdDowngrade } from '../rules/error-codes.ts';
 import {
   etcdMinorOf,

@@ -1,7 +1,7 @@
 import { urlHost } from '../../core/host-address.ts';
 import { ifReadable } from '../../core/or-else.ts';
 import type { Host } from '../../engine/fleet.ts';
-import { addressOf } from '../node/api-address.ts';
+import { addressOf } from '../inventory/server-addresses.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 
 /** What the user must change in the inventory after a recovery. The recovery works as if that were done. */

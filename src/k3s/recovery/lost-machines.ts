@@ -2,12 +2,13 @@ import { FleetError } from '../../core/errors.ts';
 import { urlHost } from '../../core/host-address.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import { connectionSettingsOf } from '../../engine/hosts/connection-settings.ts';
-import { addressOf, listenPortOf } from '../node/api-address.ts';
+import { addressOf } from '../inventory/server-addresses.ts';
+import { listenPortOf } from '../network/api-address.ts';
 import { connectionsTo } from '../operation/connect.ts';
 import type { OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import { connectionError } from '../preflight/facts/sources.ts';
-import type { DataPlan, SilentPort } from '../rules/recovery-decision.ts';
+import type { DataPlan, SilentPort } from '../restore/rules/recovery-decision.ts';
 import { goneMachineAnswers } from './error-codes.ts';
 
 /** Tells machines that are off from those that fleet only cannot log in to. */

@@ -2,9 +2,9 @@ import type { RestoreRecord } from '../facts/cluster-record.ts';
 import { type EtcdMember, votingNodes } from '../facts/etcd-members.ts';
 import type { ClusterIdentity, IdentifiedServer } from '../planner/cluster-identity.ts';
 import { hasOutdatedToken } from '../planner/outdated-token.ts';
+import type { GoneMachine } from '../restore/rules/recovery-decision.ts';
 import { quorumOf } from '../rules/quorum.ts';
 import type { MemberFault } from '../rules/recovery-advice.ts';
-import type { GoneMachine } from '../rules/recovery-decision.ts';
 import type { ObservedNodes, ObservedServer } from './observed-nodes.ts';
 
 /** Matches the servers with the members of etcd. Pure functions. */

@@ -8,16 +8,18 @@ import { nodeIdentity } from '../facts/node-identity.ts';
 import { type K3sNode, k3sNodes } from '../facts/nodes.ts';
 import { oldTokens } from '../facts/old-tokens.ts';
 import { serverIdentity } from '../facts/server-identity.ts';
-import { isLoopback } from '../network/address-kinds.ts';
+import { addressOf } from '../inventory/server-addresses.ts';
+import { isLoopback } from '../network/rules/address-kinds.ts';
 import { whyNotReady } from '../node/facts/ready.ts';
-import { addressOf, type K3sNodeView, nodeNameOf, observedNodeName } from '../node/node.ts';
 import { usesCustomCni } from '../node/readiness.ts';
-import { k3sSetting } from '../node/written-settings.ts';
+import { nodeNameOf, observedNodeName } from '../node-view/node.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
+import { k3sSetting } from '../node-view/written-settings.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import type { QueryResult } from '../operation/query-hosts.ts';
 import { type ClusterIdentity, hostsThatAre, identifyCluster } from '../planner/cluster-identity.ts';
 import type { ServerTokens } from '../planner/outdated-token.ts';
-import type { GoneMachine } from '../rules/recovery-decision.ts';
+import type { GoneMachine } from '../restore/rules/recovery-decision.ts';
 import { lostCluster } from '../snapshots/lost-cluster.ts';
 
 /** The state from which `fleet recover` and `fleet status` find the cure of a cluster. */

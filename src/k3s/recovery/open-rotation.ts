@@ -1,6 +1,6 @@
-import type { Secret } from '../../core/secret.ts';
+import type { Secret } from '../../core/secrets/secret.ts';
+import type { DataPlan } from '../restore/rules/recovery-decision.ts';
 import { passwordOf } from '../rules/membership.ts';
-import type { DataPlan } from '../rules/recovery-decision.ts';
 import type { ObservedNodes } from './observed-nodes.ts';
 
 /** What an unfinished rotation adds to a recovery. k3s loads new credentials only at its start, and nobody can join it with them before. */

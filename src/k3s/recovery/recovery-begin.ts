@@ -2,13 +2,7 @@ import { listed } from '../../core/words.ts';
 import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import { ask, askControl, askEach } from '../../engine/fact.ts';
 import { change, type Plan, type Refuse, refuse, refuseWith } from '../../engine/step.ts';
-import type { RestoreRecord } from '../facts/cluster-record.ts';
-import { type K3sNodes, k3sNodes } from '../facts/nodes.ts';
-import { decisionOf } from '../inventory/operation-inputs.ts';
-import { answeringServer } from '../node/cluster-nodes.ts';
-import { diskPressureCheck } from '../node/disk-pressure.ts';
-import { nodeStep } from '../node/node-step.ts';
-import { askIdentities, recordOf, writeRecords } from '../node/record-writes.ts';
+import { diskPressureCheck } from '../disk/disk-pressure.ts';
 import {
   askSpace,
   fileNeeds,
@@ -16,8 +10,14 @@ import {
   type ObservedSpace,
   startNeeds,
   whyNoSpace,
-} from '../node/space.ts';
+} from '../disk/space.ts';
+import type { RestoreRecord } from '../facts/cluster-record.ts';
+import { type K3sNodes, k3sNodes } from '../facts/nodes.ts';
+import { decisionOf } from '../inventory/operation-inputs.ts';
+import { answeringServer } from '../node/cluster-nodes.ts';
+import { askIdentities, recordOf, writeRecords } from '../node/record-writes.ts';
 import { stopAction } from '../node/stop-action.ts';
+import { nodeStep } from '../node-view/node-step.ts';
 import {
   type ClusterIdentity,
   identifyCluster,
@@ -26,11 +26,11 @@ import {
 } from '../planner/cluster-identity.ts';
 import { recordChanges, withOperation } from '../planner/desired-records.ts';
 import { type Reached, tcpReachOf } from '../preflight/facts/reach.ts';
+import { newGeneration } from '../restore/restore-begin.ts';
+import { goneNodesDeleted } from '../restore/restore-end.ts';
+import { continuedFrom, type RecoveryDecision } from '../restore/rules/recovery-decision.ts';
 import { unitName } from '../rules/paths.ts';
 import { memberFaults } from '../rules/recovery-advice.ts';
-import { continuedFrom, type RecoveryDecision } from '../rules/recovery-decision.ts';
-import { newGeneration } from '../snapshots/restore-begin.ts';
-import { goneNodesDeleted } from '../snapshots/restore-end.ts';
 import { goneMachineAnswers, noIntactData, noRoomForCopy } from './error-codes.ts';
 import { type CopyRoom, copyRoom } from './facts/copy-room.ts';
 import { placeOf } from './lost-machines.ts';

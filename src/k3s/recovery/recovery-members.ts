@@ -8,12 +8,12 @@ import { etcdFunctions } from '../facts/etcd-requests.ts';
 import { nodeIdentity } from '../facts/node-identity.ts';
 import { k3sNodes } from '../facts/nodes.ts';
 import { decisionOf } from '../inventory/operation-inputs.ts';
-import { observedNodeName } from '../node/node.ts';
-import { nodeStep } from '../node/node-step.ts';
-import { inDataFolder } from '../node/queries.ts';
 import { strandedVolumes } from '../node/stranded-volumes.ts';
+import { observedNodeName } from '../node-view/node.ts';
+import { nodeStep } from '../node-view/node-step.ts';
+import { inDataFolder } from '../node-view/queries.ts';
+import { deleteGoneNodes, goneNodesDeleted } from '../restore/restore-end.ts';
 import { noApiReady } from '../snapshots/error-codes.ts';
-import { deleteGoneNodes, goneNodesDeleted } from '../snapshots/restore-end.ts';
 import { withoutRecovery } from './recovery-begin.ts';
 
 /** etcd accepts no new member while a voter is down, so all of them are removed before the first server joins. */

@@ -1,16 +1,16 @@
 import { change, type Plan, unchanged } from '../../engine/step.ts';
 import { inputOf } from '../inventory/operation-inputs.ts';
-import { followAddress } from '../node/follow-address.ts';
-import { observedNodeName } from '../node/node.ts';
-import { nodeStep } from '../node/node-step.ts';
+import { followAddress } from '../network/follow-address.ts';
 import { startAction, startWait } from '../node/service.ts';
-import { unitName } from '../rules/paths.ts';
+import { observedNodeName } from '../node-view/node.ts';
+import { nodeStep } from '../node-view/node-step.ts';
 import {
   alteredByStart,
   type BeforeStart,
   queriesBeforeStart,
   recordStart,
-} from '../snapshots/restore-started.ts';
+} from '../restore/restore-started.ts';
+import { unitName } from '../rules/paths.ts';
 
 /** Unlike a snapshot, the data has the present node passwords, so they stay. */
 export const k3sRecoveryStartedStep = nodeStep<BeforeStart>({

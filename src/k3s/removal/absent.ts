@@ -11,10 +11,7 @@ import {
   externalRuntimeOf,
   runtimeCheck,
 } from '../node/external-runtime.ts';
-import { askConfigFiles } from '../node/host-settings.ts';
 import { uninstallExclusionsOf, uninstalledPlacesOf } from '../node/k3s-places.ts';
-import { nodeStep } from '../node/node-step.ts';
-import { askInstallation } from '../node/queries.ts';
 import {
   deleteFiles,
   runUninstallScript,
@@ -23,6 +20,9 @@ import {
   stopWithKillall,
   stopWithoutKillall,
 } from '../node/uninstall.ts';
+import { askConfigFiles } from '../node-view/host-settings.ts';
+import { nodeStep } from '../node-view/node-step.ts';
+import { askInstallation } from '../node-view/queries.ts';
 import { defaultDataFolder, uninstallPath } from '../rules/paths.ts';
 import { lostVolumes } from './local-volumes.ts';
 import { lostSnapshots } from './lost-snapshots.ts';

@@ -9,7 +9,7 @@ import { type PinnedVolume, pinnedVolumes } from '../facts/pinned-volumes.ts';
 import { k3sTraces } from '../facts/traces.ts';
 import { inputOf } from '../inventory/operation-inputs.ts';
 import { placesOf } from '../node/k3s-places.ts';
-import { nodeStep } from '../node/node-step.ts';
+import { nodeStep } from '../node-view/node-step.ts';
 import { noRemainingServerAnswers } from './error-codes.ts';
 import { volumeNameOf } from './local-volumes.ts';
 

@@ -2,7 +2,7 @@ import { declareError } from '../../core/declare-error.ts';
 import { count, nameList } from '../../core/wording.ts';
 import { deletionNotConfirmed } from '../../engine/approval/error-codes.ts';
 import { hostUnknown } from '../../engine/hosts/error-codes.ts';
-import { notAK3sNode } from '../node/error-codes.ts';
+import { notAK3sNode } from '../node-view/error-codes.ts';
 import { limitMeaningless } from '../operation/error-codes.ts';
 import { hostsUnavailable, lastServerDemoted } from '../planner/error-codes.ts';
 import { goneHostReachable, noApiReady } from '../snapshots/error-codes.ts';

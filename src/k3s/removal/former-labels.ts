@@ -7,9 +7,9 @@ import { parseJson } from '../../kubernetes/api-object.ts';
 import type { K3sNode, LabelsAndTaints } from '../facts/nodes.ts';
 import { markActions } from '../node/node-labels.ts';
 import { whyNotOwnNode } from '../node/node-owner.ts';
-import { nodeStep } from '../node/node-step.ts';
 import { ownNode } from '../node/own-node.ts';
-import { askNodes } from '../node/queries.ts';
+import { nodeStep } from '../node-view/node-step.ts';
+import { askNodes } from '../node-view/queries.ts';
 import { taintIdentity } from '../rules/node-marks.ts';
 import { fleetFolder } from '../rules/paths.ts';
 

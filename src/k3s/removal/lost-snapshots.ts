@@ -3,7 +3,7 @@ import { dangerSubject } from '../../engine/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { type ImpactCheck, impactCheck } from '../../engine/impact.ts';
 import type { KeptPath } from '../facts/traces.ts';
-import type { K3sNodeView } from '../node/node.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
 import { snapshotFolder } from '../snapshots/facts/snapshots.ts';
 import { snapshotFolderOf } from '../snapshots/snapshot-folder.ts';
 

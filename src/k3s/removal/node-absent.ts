@@ -12,6 +12,8 @@ import {
   unchanged,
   viewOf,
 } from '../../engine/step.ts';
+import { drainBeforeDeletion, drainImpact } from '../drain/drain.ts';
+import { podsLost } from '../drain/drain-steps.ts';
 import { agentTokens, type TokensByServer } from '../facts/agent-tokens.ts';
 import { type BarePod, barePods } from '../facts/bare-pods.ts';
 import { type InUse, isStopped } from '../facts/in-use.ts';
@@ -20,19 +22,17 @@ import { type K3sNode, k3sNodes } from '../facts/nodes.ts';
 import { inputOf } from '../inventory/operation-inputs.ts';
 import { isNodeOf, type NodesByServer, nodeListWithVotes, withoutNode } from '../node/cluster-nodes.ts';
 import { tokensNotListed } from '../node/error-codes.ts';
-import { k3sStep } from '../node/k3s-step.ts';
-import { k3sNode, observedNodeName } from '../node/node.ts';
 import { whyNotOwnNode } from '../node/node-owner.ts';
 import { deleteLeftToken, deleteNode, sameNode } from '../node/node-removal.ts';
-import { askIdentity, askService } from '../node/queries.ts';
 import { stopAction } from '../node/stop-action.ts';
 import { strandedVolumes } from '../node/stranded-volumes.ts';
+import { k3sStep } from '../node-view/k3s-step.ts';
+import { k3sNode, observedNodeName } from '../node-view/node.ts';
+import { askIdentity, askService } from '../node-view/queries.ts';
 import { lastServerRemoved } from '../planner/error-codes.ts';
 import { membersAmong, whyNotRemoveNode, whyNotStop } from '../planner/may-server-stop.ts';
 import { leavingDropIn, unitName } from '../rules/paths.ts';
 import { quorumOf } from '../rules/quorum.ts';
-import { podsLost } from '../upgrade/drain.ts';
-import { drainBeforeDeletion, drainImpact } from '../workloads/drain.ts';
 import { noRemainingServerAnswers, removalDeletesPods } from './error-codes.ts';
 
 const args = argumentsOf([], {

@@ -11,11 +11,12 @@ import { companions } from '../host/companions.ts';
 import { inputOf } from '../inventory/operation-inputs.ts';
 import { answeringServer, type NodesByServer, withoutNode } from '../node/cluster-nodes.ts';
 import { tokensNotListed } from '../node/error-codes.ts';
-import { type K3sNodeView, observedNodeName } from '../node/node.ts';
 import { deleteNode, deleteToken, sameNode } from '../node/node-removal.ts';
-import { nodeStep } from '../node/node-step.ts';
-import { inDataFolder } from '../node/queries.ts';
 import { askIdentities } from '../node/record-writes.ts';
+import { observedNodeName } from '../node-view/node.ts';
+import { nodeStep } from '../node-view/node-step.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
+import { inDataFolder } from '../node-view/queries.ts';
 import { identifyCluster, type ObservedIdentities } from '../planner/cluster-identity.ts';
 
 interface Observed {

@@ -4,6 +4,7 @@ import { askEach } from '../../engine/fact.ts';
 import type { ImpactCheck } from '../../engine/impact.ts';
 import { hostless } from '../../engine/phrase.ts';
 import { change, type HostView, type Plan, refuseWith, unchanged, unchangedBut } from '../../engine/step.ts';
+import { drainBeforeDeletion, drainImpact } from '../drain/drain.ts';
 import { type AgentToken, agentTokens, type TokensByServer } from '../facts/agent-tokens.ts';
 import { type NodeIdentity, nodeIdentity } from '../facts/node-identity.ts';
 import { k3sNodes } from '../facts/nodes.ts';
@@ -14,13 +15,13 @@ import {
   type ServerAnswer,
   withoutNode,
 } from '../node/cluster-nodes.ts';
-import { k3sStep } from '../node/k3s-step.ts';
-import { type K3sNodeView, k3sNode, observedNodeName } from '../node/node.ts';
 import { deleteLeftToken, deleteNode, sameNode } from '../node/node-removal.ts';
-import { inDataFolder } from '../node/queries.ts';
 import { strandedVolumes } from '../node/stranded-volumes.ts';
+import { k3sStep } from '../node-view/k3s-step.ts';
+import { k3sNode, observedNodeName } from '../node-view/node.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
+import { inDataFolder } from '../node-view/queries.ts';
 import { whyNotRemoveNode } from '../planner/may-server-stop.ts';
-import { drainBeforeDeletion, drainImpact } from '../workloads/drain.ts';
 import {
   nodesNotInInventory,
   pruneLimited,

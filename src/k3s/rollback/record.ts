@@ -3,9 +3,9 @@ import { anything, argumentsOf } from '../../ansible/steps/arguments.ts';
 import type { Danger } from '../../engine/danger.ts';
 import { change, refuse } from '../../engine/step.ts';
 import type { RollbackRecord } from '../facts/cluster-record.ts';
-import { k3sStep } from '../node/k3s-step.ts';
-import { k3sNode } from '../node/node.ts';
 import { askIdentities, recordOf, writeRecords } from '../node/record-writes.ts';
+import { k3sStep } from '../node-view/k3s-step.ts';
+import { k3sNode } from '../node-view/node.ts';
 import { identifyCluster } from '../planner/cluster-identity.ts';
 import { withOperation } from '../planner/desired-records.ts';
 

@@ -1,16 +1,16 @@
 import { askStable } from '../../engine/fact.ts';
 import { change } from '../../engine/step.ts';
 import { endPodContainers, externalRuntimeOf, runtimeCheck } from '../node/external-runtime.ts';
-import { askConfigFiles } from '../node/host-settings.ts';
 import { placesOf, uninstallExclusionsOf } from '../node/k3s-places.ts';
-import { nodeStep } from '../node/node-step.ts';
-import { askInstallation, askService } from '../node/queries.ts';
 import { askIdentities, holdServer } from '../node/record-writes.ts';
 import { stopAction } from '../node/stop-action.ts';
 import { stopPods } from '../node/uninstall.ts';
+import { askConfigFiles } from '../node-view/host-settings.ts';
+import { nodeStep } from '../node-view/node-step.ts';
+import { askInstallation, askService } from '../node-view/queries.ts';
 import { identifyCluster } from '../planner/cluster-identity.ts';
+import { disableAction } from '../restore/restore-stopped.ts';
 import { unitName } from '../rules/paths.ts';
-import { disableAction } from '../snapshots/restore-stopped.ts';
 import { podsEnd } from './losses.ts';
 
 /** An older containerd cannot manage the shims of a newer one. @see https://github.com/containerd/containerd/issues/11720 */

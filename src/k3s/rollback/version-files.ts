@@ -2,9 +2,9 @@ import { type ShellScript, sh } from '../../core/shell.ts';
 import { change } from '../../engine/step.ts';
 import { ownFileFunctions, readRecord } from '../facts/own-files.ts';
 import { placesOf } from '../node/k3s-places.ts';
-import type { K3sNodeView } from '../node/node.ts';
-import { nodeStep } from '../node/node-step.ts';
 import { restoreLabels } from '../node/selinux-labels.ts';
+import { nodeStep } from '../node-view/node-step.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
 import { binaryPath, defaultDataFolder, fleetFolder, kubeletFolder } from '../rules/paths.ts';
 import { unpackCommand } from '../upgrade/unpack.ts';
 

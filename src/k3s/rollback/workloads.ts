@@ -4,8 +4,8 @@ import { type ApiFact, askEach, askStable, type Fact } from '../../engine/fact.t
 import { hostless } from '../../engine/phrase.ts';
 import { change, unchanged } from '../../engine/step.ts';
 import { importsInCluster } from '../node/import-watch.ts';
-import { k3sStep } from '../node/k3s-step.ts';
-import { k3sNode } from '../node/node.ts';
+import { k3sStep } from '../node-view/k3s-step.ts';
+import { k3sNode } from '../node-view/node.ts';
 import { type Baseline, baselineOf, shortfalls } from '../workloads/baseline.ts';
 import { controlledWait, type Decision, type Poll } from '../workloads/controlled-wait.ts';
 import { newestRecord, recordPath, rolloutRecord } from '../workloads/facts/rollout-record.ts';

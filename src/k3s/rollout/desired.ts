@@ -2,9 +2,10 @@ import type { Fleet, Host } from '../../engine/fleet.ts';
 import { viewOf } from '../../engine/step.ts';
 import type { Cluster } from '../inventory/cluster.ts';
 import { storageDirectoryOf } from '../node/k3s-places.ts';
-import { type K3sNodeView, k3sNode, nodeNameOf } from '../node/node.ts';
 import { holdsEtcd } from '../node/readiness.ts';
-import { k3sSetting } from '../node/written-settings.ts';
+import { k3sNode, nodeNameOf } from '../node-view/node.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
+import { k3sSetting } from '../node-view/written-settings.ts';
 import type { Datastore, DesiredCluster, DesiredNode } from '../planner/cluster-plan.ts';
 
 /** Values resolved at run time, by inventory name. */

@@ -1,14 +1,14 @@
 import { sh } from '../../core/shell.ts';
 import { dangerSubject } from '../../engine/danger.ts';
 import { change, refuse } from '../../engine/step.ts';
+import { askSpace, whyNoRestart } from '../disk/space.ts';
 import { afterRenewal, nodesForQuorumCheck } from '../node/certificate-renewal.ts';
-import { dataFolderOption, observedNodeName } from '../node/node.ts';
-import { nodeStep } from '../node/node-step.ts';
-import { askCertificates, askIdentity, askService } from '../node/queries.ts';
 import { askServers, currentNodes, nodeWait, withReadyNode } from '../node/readiness.ts';
 import { restoreLabels } from '../node/selinux-labels.ts';
 import { restartRefusal, startWait } from '../node/service.ts';
-import { askSpace, whyNoRestart } from '../node/space.ts';
+import { dataFolderOption, observedNodeName } from '../node-view/node.ts';
+import { nodeStep } from '../node-view/node-step.ts';
+import { askCertificates, askIdentity, askService } from '../node-view/queries.ts';
 import { binaryPath, runningUnit, unitName } from '../rules/paths.ts';
 
 /**

@@ -1,10 +1,10 @@
 import { ask } from '../../engine/fact.ts';
 import { type Refuse, refuse, refuseWith, unchanged } from '../../engine/step.ts';
 import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
-import type { K3sNodeView } from '../node/node.ts';
-import { nodeStep } from '../node/node-step.ts';
 import { ownServerOf } from '../node/own-server.ts';
-import { k3sSetting } from '../node/written-settings.ts';
+import { nodeStep } from '../node-view/node-step.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
+import { k3sSetting } from '../node-view/written-settings.ts';
 import { firstWithFeature, hasFeature } from '../rules/k3s-features.ts';
 import { encryptionNeedsUpgrade, encryptionNotEnabled } from './error-codes.ts';
 import { type EncryptionStatus, encryptionStatus } from './facts/encryption.ts';

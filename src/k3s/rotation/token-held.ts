@@ -1,6 +1,6 @@
 import { type Content, contentOf } from '../../ansible/facts/file.ts';
 import { argumentsOf, flag, secretText, text } from '../../ansible/steps/arguments.ts';
-import { reveal, Secret } from '../../core/secret.ts';
+import { reveal, Secret } from '../../core/secrets/secret.ts';
 import { ask, askOn } from '../../engine/fact.ts';
 import { change, type HostView, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type FileAccess, fileAccess, keepingAccess } from '../facts/file-access.ts';
@@ -10,12 +10,13 @@ import { type ServerData, serverData } from '../facts/server-data.ts';
 import { askNewTokenFacts, isEquivalent, type NewTokenFacts, tokenForAgent } from '../node/agent-token.ts';
 import { tokenFile } from '../node/facts/token-file.ts';
 import { setVariable } from '../node/install-environment.ts';
-import { k3sStep } from '../node/k3s-step.ts';
-import { type K3sNodeView, k3sNode } from '../node/node.ts';
-import { askInstallation, askService } from '../node/queries.ts';
 import { rootFile } from '../node/root-files.ts';
-import { k3sSetting } from '../node/written-settings.ts';
 import { type WrittenToken, writtenTokens } from '../node/written-token.ts';
+import { k3sStep } from '../node-view/k3s-step.ts';
+import { k3sNode } from '../node-view/node.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
+import { askInstallation, askService } from '../node-view/queries.ts';
+import { k3sSetting } from '../node-view/written-settings.ts';
 import { ownTokenIn } from '../rules/bootstrap-token.ts';
 import { configPath, unitName } from '../rules/paths.ts';
 

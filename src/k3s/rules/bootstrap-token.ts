@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import { caHashOf, passwordOf } from './membership.ts';
 
 /** `ID.SECRET`. The ID is public. @see https://kubernetes.io/docs/reference/access-authn-authz/bootstrap-tokens/ */

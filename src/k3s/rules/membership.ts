@@ -1,4 +1,4 @@
-import { reveal, type Secret } from '../../core/secret.ts';
+import { reveal, type Secret } from '../../core/secrets/secret.ts';
 import { type Refuse, refuseWith } from '../../engine/step.ts';
 import { clusterMayBeAway, sqliteBesideEtcd, sqliteOnTwoServers, twoClusters } from './error-codes.ts';
 import { severalClusters } from './several-clusters.ts';

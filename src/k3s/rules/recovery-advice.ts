@@ -79,3 +79,5 @@ export function unsetAddressVariables({ setting }: AdvisedNode): string | undefi
   const unset = ['node-ip', 'flannel-iface'].filter((key) => setting(key) === undefined);
   return unset.join(' and ').replaceAll('-', '_') || undefined;
 }
+
+export const keepData = 'Delete nothing in the data directory of k3s by hand, except old snapshots.';

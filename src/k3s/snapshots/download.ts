@@ -25,7 +25,7 @@ import {
   snapshotTokenNotKept,
 } from './error-codes.ts';
 import { inspectStream } from './inspect-stream.ts';
-import { knownTokens, tokenThatOpens } from './restore-token.ts';
+import { knownTokens, tokenThatOpens } from './known-tokens.ts';
 import type { InspectedSnapshot } from './rules/snapshot-content.ts';
 import { isSqliteSnapshot } from './rules/sqlite-snapshot.ts';
 import { encryptedSuffix, sealFrom, sealToken, type TokenKeys, tokenFileBeside } from './sealed-token.ts';

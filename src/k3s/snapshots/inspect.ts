@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import { FleetError } from '../../core/errors.ts';
-import type { Secret } from '../../core/secret.ts';
+import type { Secret } from '../../core/secrets/secret.ts';
 import type { HostSession } from '../../engine/hosts/host-session.ts';
 import { lastError } from '../facts/last-error.ts';
 import { type OperationContext, unlessAborted, warn } from '../operation/context.ts';
@@ -18,18 +18,29 @@ import { snapshotDamaged, snapshotNewer, snapshotOlder, snapshotTokenDiffers } f
 import { inspectedSnapshot } from './facts/snapshot-content.ts';
 import { inspectStream } from './inspect-stream.ts';
 import { readLocalSnapshot } from './local-snapshot.ts';
-import type { RestoreTarget } from './restore-target.ts';
 import { bootstrapKey, type InspectedSnapshot, newerComponent } from './rules/snapshot-content.ts';
 import { isSqliteSnapshot } from './rules/sqlite-snapshot.ts';
 import { withoutEncryptedSuffix } from './sealed-token.ts';
+import type { ServerState } from './server-states.ts';
 import { snapshotFolderOf } from './snapshot-folder.ts';
 
 export type Inspection = InspectedSnapshot | { readonly unreadable: string };
 
+/** A snapshot, and the server that reads it. */
+export interface SnapshotPlace {
+  readonly target: ServerState;
+  readonly snapshot: string;
+  /** A file of the control node. */
+  readonly file: string | undefined;
+  /** Decrypts that file. */
+  readonly fileKey?: Secret;
+  readonly stored: boolean;
+}
+
 /** Reads the whole snapshot where it is, and changes nothing. k3s may reach an object store that fleet cannot read. */
 export async function inspectSnapshot(
   loaded: LoadedCluster,
-  { target, snapshot, file, fileKey, stored }: RestoreTarget,
+  { target, snapshot, file, fileKey, stored }: SnapshotPlace,
   context: OperationContext,
 ): Promise<Inspection> {
   if (file !== undefined)

@@ -1,5 +1,5 @@
 import type { FleetError, Problem } from '../../core/errors.ts';
-import { k3sSetting } from '../node/written-settings.ts';
+import { k3sSetting } from '../node-view/written-settings.ts';
 import { admit } from '../operation/admit.ts';
 import type { OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { FleetError, usageError } from '../../core/errors.ts';
 import { fileChunks } from '../../core/file-chunks.ts';
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import { sourceUnreadable } from '../../engine/transfer/error-codes.ts';
 import { encryptedSnapshotDamaged, noKeyForSnapshot } from './error-codes.ts';

@@ -1,7 +1,7 @@
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import { installation } from '../facts/installation.ts';
 import { tokenFile } from '../node/facts/token-file.ts';
-import { k3sSetting } from '../node/written-settings.ts';
+import { k3sSetting } from '../node-view/written-settings.ts';
 import type { OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import { queryHosts } from '../operation/query-hosts.ts';

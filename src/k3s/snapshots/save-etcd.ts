@@ -1,7 +1,7 @@
 import { type ShellScript, sh } from '../../core/shell.ts';
 import { caRotationFolder } from '../facts/ca-rotation.ts';
-import type { K3sNodeView } from '../node/node.ts';
 import { ownServerOf } from '../node/own-server.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
 import { type OwnServer, ownServerCommand } from '../rules/own-server.ts';
 import type { K3sVersion } from '../rules/version.ts';
 

@@ -1,6 +1,6 @@
 import { type ShellScript, sh } from '../../core/shell.ts';
-import type { K3sNodeView } from '../node/node.ts';
-import { k3sSetting } from '../node/written-settings.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
+import { k3sSetting } from '../node-view/written-settings.ts';
 import { checkSqliteFunction, damagedCode } from './check-sqlite.ts';
 import { sqliteSuffix } from './rules/sqlite-snapshot.ts';
 import { snapshotFolderOf } from './snapshot-folder.ts';

@@ -1,6 +1,6 @@
 import { FleetError } from '../../core/errors.ts';
 import type { Fact } from '../../engine/fact.ts';
-import type { K3sNodeView } from '../node/node.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
 import { scheduledSnapshotFailed } from './error-codes.ts';
 import { type FailedSnapshot, failedSnapshot } from './facts/failed-snapshot.ts';
 import { snapshotFolderOf } from './snapshot-folder.ts';

@@ -1,5 +1,5 @@
 import { lines, raw, type ShellScript, sh } from '../../core/shell.ts';
-import type { K3sNodeView } from '../node/node.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
 import { clusterRecordPath, kubectl } from '../rules/paths.ts';
 import { restoreAdvice } from '../rules/recovery-advice.ts';
 import { saveSqlite } from './save-sqlite.ts';

@@ -1,7 +1,7 @@
 import type { Decrypter, Encrypter } from 'age-encryption';
 import { usageError } from '../../core/errors.ts';
 import { readNamedFile } from '../../core/readable.ts';
-import { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secrets/secret.ts';
 import {
   noPassphraseForSnapshot,
   noPassphraseToDecrypt,

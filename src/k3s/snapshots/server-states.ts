@@ -1,14 +1,14 @@
 import { FleetError } from '../../core/errors.ts';
 import type { Host } from '../../engine/fleet.ts';
+import { newDatabaseNeeds, savingNeeds, snapshotNeeds } from '../disk/snapshot-space.ts';
+import { askSpace, type Needs, type ObservedSpace, whyNoSpace } from '../disk/space.ts';
 import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
 import { type Installation, installation } from '../facts/installation.ts';
 import { apiReady } from '../facts/nodes.ts';
 import { type OldToken, oldTokens } from '../facts/old-tokens.ts';
 import { serverIdentity } from '../facts/server-identity.ts';
 import { requireServer } from '../inventory/cluster.ts';
-import type { K3sNodeView } from '../node/node.ts';
-import { newDatabaseNeeds, savingNeeds, snapshotNeeds } from '../node/snapshot-space.ts';
-import { askSpace, type Needs, type ObservedSpace, whyNoSpace } from '../node/space.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
 import type { OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import { queryHosts } from '../operation/query-hosts.ts';

@@ -1,5 +1,5 @@
-import type { K3sNodeView } from '../node/node.ts';
-import { k3sSetting } from '../node/written-settings.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
+import { k3sSetting } from '../node-view/written-settings.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
 
 /** @see https://docs.k3s.io/cli/etcd-snapshot */

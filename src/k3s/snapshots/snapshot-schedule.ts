@@ -8,11 +8,12 @@ import { change, type Notice, type Plan, refuse, unchanged, unchangedBut } from 
 import type { NodeIdentity } from '../facts/node-identity.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { serverData } from '../facts/server-data.ts';
-import { k3sStep } from '../node/k3s-step.ts';
-import { type K3sNodeView, k3sNode, observedNodeName } from '../node/node.ts';
-import { askIdentity } from '../node/queries.ts';
 import { makeFolder, rootFile } from '../node/root-files.ts';
-import { k3sSetting } from '../node/written-settings.ts';
+import { k3sStep } from '../node-view/k3s-step.ts';
+import { k3sNode, observedNodeName } from '../node-view/node.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
+import { askIdentity } from '../node-view/queries.ts';
+import { k3sSetting } from '../node-view/written-settings.ts';
 import { type CronSchedule, cronSchedule } from '../rules/cron-schedule.ts';
 import { fleetFolder } from '../rules/paths.ts';
 import { noScheduler, scheduleUnsupportedByCron, sqliteNotUploaded } from './error-codes.ts';

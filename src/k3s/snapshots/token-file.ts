@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { usageError } from '../../core/errors.ts';
-import type { Secret } from '../../core/secret.ts';
+import type { Secret } from '../../core/secrets/secret.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import type { NodeSettings } from '../inventory/settings.ts';
 import { uniqueName } from '../inventory/unique-names.ts';

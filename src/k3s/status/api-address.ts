@@ -5,20 +5,13 @@ import type { OpenConnection } from '../../engine/hosts/sessions.ts';
 import { heldApiVips } from '../api-vip/facts/api-vip.ts';
 import { k3sNodes } from '../facts/nodes.ts';
 import type { Cluster } from '../inventory/cluster.ts';
+import { addressOf, serverAtUrl, virtualAddresses } from '../inventory/server-addresses.ts';
 import { settingsOf } from '../inventory/settings.ts';
-import {
-  addressOf,
-  clientUrl,
-  endpointPort,
-  httpsUrl,
-  listenPortOf,
-  serverAtUrl,
-  virtualAddresses,
-} from '../node/api-address.ts';
-import type { K3sNodeView } from '../node/node.ts';
+import { clientUrl, endpointPort, httpsUrl, listenPortOf } from '../network/api-address.ts';
+import { normalAddresses } from '../network/rules/cidr.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
 import type { QueryResult } from '../operation/query-hosts.ts';
 import { isDirect } from '../preflight/facts/api-access.ts';
-import { normalAddresses } from '../rules/cidr.ts';
 
 /** Where kubectl reaches the API. */
 export interface ApiAddress {

@@ -1,5 +1,5 @@
 import type { Problem } from '../../core/errors.ts';
-import type { Secret } from '../../core/secret.ts';
+import type { Secret } from '../../core/secrets/secret.ts';
 import { viewOf } from '../../engine/step.ts';
 import { daysUntil, type NodeCertificates } from '../facts/certificates.ts';
 import { authorityExpired } from '../facts/error-codes.ts';
@@ -7,7 +7,7 @@ import { firstNodeOf } from '../inventory/cluster.ts';
 import { adminContexts, readableKubeconfig } from '../kubeconfig/admin-contexts.ts';
 import { adminExpiry, freshestKubeconfig, k3sEntryName } from '../kubeconfig/rules/admin-credentials.ts';
 import { dueCertificates, expiredAuthority } from '../node/certificate-renewal.ts';
-import type { K3sNodeView } from '../node/node.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import { isSigningAuthority } from '../rules/certificate-files.ts';
 import {

@@ -14,9 +14,10 @@ import { type SelinuxPolicy, selinuxPolicy } from '../host/facts/selinux-policy.
 import { serverKubeconfig } from '../kubeconfig/facts/kubeconfig.ts';
 import { withConfirmedVote } from '../node/cluster-nodes.ts';
 import { whyNotReady } from '../node/facts/ready.ts';
-import { type K3sNodeView, observedNodeName } from '../node/node.ts';
-import { ownNodeOf } from '../node/queries.ts';
 import { usesCustomCni } from '../node/readiness.ts';
+import { observedNodeName } from '../node-view/node.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
+import { ownNodeOf } from '../node-view/queries.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import type { QueryResult } from '../operation/query-hosts.ts';
 import { movedEvidence } from '../preflight/etcd-findings.ts';

@@ -14,7 +14,7 @@ import {
   k3sKubeconfigStep,
   kubeconfigIn,
 } from '../kubeconfig/kubeconfig.ts';
-import { k3sNode } from '../node/node.ts';
+import { k3sNode } from '../node-view/node.ts';
 import type { ClusterRun } from '../operation/cluster-run.ts';
 import { type OperationContext, warn } from '../operation/context.ts';
 import { verifyPodNetwork } from '../operation/pod-network.ts';

@@ -2,10 +2,10 @@ import type { Static, TUnsafe } from '@sinclair/typebox';
 import { anything, argumentsOf } from '../../ansible/steps/arguments.ts';
 import { amended, declared, type ErrorCode, runAgain } from '../../core/declare-error.ts';
 import type { Place } from '../../core/errors.ts';
-import { reveal } from '../../core/secret.ts';
+import { reveal } from '../../core/secrets/secret.ts';
 import { type Plan, refuseWith } from '../../engine/step.ts';
 import { rolledBack } from '../node/error-codes.ts';
-import { k3sStep } from '../node/k3s-step.ts';
+import { k3sStep } from '../node-view/k3s-step.ts';
 import { binaryPath } from '../rules/paths.ts';
 import { rejectedFolder } from './rollback.ts';
 

@@ -5,9 +5,9 @@ import { change, unchanged } from '../../engine/step.ts';
 import { imagesFolderOf } from '../airgap/needs.ts';
 import { removeOtherImageBackups } from '../facts/images.ts';
 import { configPartsFolder, kept, keptPaths } from '../facts/kept.ts';
-import { k3sStep } from '../node/k3s-step.ts';
-import { k3sNode } from '../node/node.ts';
-import { askService } from '../node/queries.ts';
+import { k3sStep } from '../node-view/k3s-step.ts';
+import { k3sNode } from '../node-view/node.ts';
+import { askService } from '../node-view/queries.ts';
 import {
   binaryPath,
   fleetFolder,

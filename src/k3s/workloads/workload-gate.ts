@@ -3,9 +3,9 @@ import type { DelayWatch } from '../../engine/action.ts';
 import type { Notice } from '../../engine/step.ts';
 import type { RolloutRun } from '../../engine/waves.ts';
 import type { ApiWrite } from '../../kubernetes/api-write.ts';
+import { cordon, uncordon, uncordonDuringMove } from '../drain/rules/cordon.ts';
 import type { NodeSettings } from '../inventory/settings.ts';
 import type { Path } from '../network/probe/paths.ts';
-import { cordon, uncordon, uncordonDuringMove } from '../node/cordon.ts';
 import type { CheckOutcome } from './changed-nodes.ts';
 import type { Disruption, DownNode } from './disruption.ts';
 import {

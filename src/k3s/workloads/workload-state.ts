@@ -1,4 +1,4 @@
-import type { ReplicaSetOfPod } from '../node/released-pods.ts';
+import type { ReplicaSetOfPod } from '../drain/rules/released-pods.ts';
 import type { NodeMarks } from '../rules/node-marks.ts';
 import type { NodeSelectorTerm } from '../rules/selectors.ts';
 import type { Expectation, NodeHealth } from './facts/rollout-record.ts';

@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { Secret } from '../../../src/core/secret.ts';
+import { Secret } from '../../../src/core/secrets/secret.ts';
 import { type Ended, emptyFolder, fleet } from '../../cli/run-fleet.ts';
 import { variant } from '../../fleet/variants.ts';
 import { encryptVault } from '../inventory/encrypt-vault.ts';

@@ -6,7 +6,7 @@ import { withLimitFiles } from '../../../src/ansible/inventory/limit-file.ts';
 import { type LoadOptions, loadFleet } from '../../../src/ansible/inventory/load-fleet.ts';
 import { PlaybookFiles } from '../../../src/ansible/playbook/files.ts';
 import { asFleetErrors, formatPlace } from '../../../src/core/errors.ts';
-import { Secret } from '../../../src/core/secret.ts';
+import { Secret } from '../../../src/core/secrets/secret.ts';
 import { encryptVault } from './encrypt-vault.ts';
 
 let folder = '';

@@ -1,6 +1,6 @@
 import { createCipheriv, createHmac, randomBytes } from 'node:crypto';
 import { keysOf } from '../../../src/ansible/inventory/vault.ts';
-import type { Secret } from '../../../src/core/secret.ts';
+import type { Secret } from '../../../src/core/secrets/secret.ts';
 
 const LINE = 80;
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { asFleetErrors, formatPlace } from '../../../src/core/errors.ts';
-import { Secret } from '../../../src/core/secret.ts';
+import { Secret } from '../../../src/core/secrets/secret.ts';
 import { validateFleet } from '../../../src/k3s/inventory/validate.ts';
 import { load, loadYaml } from './files-in-memory.ts';
 

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { loadFleet } from '../../../src/ansible/inventory/load-fleet.ts';
-import { Secret } from '../../../src/core/secret.ts';
+import { Secret } from '../../../src/core/secrets/secret.ts';
 import { here } from '../../engine/run-here.ts';
 import { encryptVault } from './encrypt-vault.ts';
 

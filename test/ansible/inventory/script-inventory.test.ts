@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { inventoryList } from '../../../src/ansible/inventory/render.ts';
-import { Secret } from '../../../src/core/secret.ts';
+import { Secret } from '../../../src/core/secrets/secret.ts';
 import { jsonText, readJson } from '../../../src/core/whole-number.ts';
 import { encryptVault } from './encrypt-vault.ts';
 import { load } from './files-in-memory.ts';

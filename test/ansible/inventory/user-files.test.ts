@@ -13,7 +13,7 @@ import { variablesOfFile } from '../../../src/ansible/playbook/include-vars.ts';
 import { readWaves } from '../../../src/clusters/waves-file.ts';
 import { asDict } from '../../../src/core/dict.ts';
 import { asFleetErrors, FleetErrors, type Problem } from '../../../src/core/errors.ts';
-import { reveal, Secret, secretsIn, withSecretsRevealed } from '../../../src/core/secret.ts';
+import { reveal, Secret, secretsIn, withSecretsRevealed } from '../../../src/core/secrets/secret.ts';
 import { chartFiles } from '../../../src/k3s/charts/chart-files.ts';
 import { valuesOf } from '../../../src/k3s/charts/chart-values.ts';
 import { settingsOf } from '../../../src/k3s/inventory/settings.ts';

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { inventoryList } from '../../../src/ansible/inventory/render.ts';
 import { isVaultText, Vault } from '../../../src/ansible/inventory/vault.ts';
 import { asFleetErrors, formatPlace } from '../../../src/core/errors.ts';
-import { Redactor, Secret } from '../../../src/core/secret.ts';
+import { Redactor, Secret } from '../../../src/core/secrets/secret.ts';
 import { settingsOf } from '../../../src/k3s/inventory/settings.ts';
 import { learnSecrets } from '../../../src/k3s/load/learn-secrets.ts';
 import { encryptVault } from './encrypt-vault.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { inventoryList } from '../../../src/ansible/inventory/render.ts';
-import { Redactor } from '../../../src/core/secret.ts';
+import { Redactor } from '../../../src/core/secrets/secret.ts';
 import { jsonText } from '../../../src/core/whole-number.ts';
 import { loadIni, loadYaml } from './files-in-memory.ts';
 

@@ -4,7 +4,7 @@ import { localControlMachine } from '../../../src/ansible/inventory/control-mach
 import { TemplateError } from '../../../src/ansible/jinja/error.ts';
 import type { TemplateScope } from '../../../src/ansible/jinja/scope.ts';
 import { renderTemplate, testExpression } from '../../../src/ansible/jinja/template.ts';
-import { Secret } from '../../../src/core/secret.ts';
+import { Secret } from '../../../src/core/secrets/secret.ts';
 
 interface Case {
   readonly template: string;

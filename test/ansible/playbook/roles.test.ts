@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { newPlay } from '../../../src/ansible/playbook/context.ts';
 import { identityOf } from '../../../src/ansible/playbook/role-identity.ts';
 import { portablePath } from '../../../src/core/local-system.ts';
-import { Secret } from '../../../src/core/secret.ts';
+import { Secret } from '../../../src/core/secrets/secret.ts';
 import type { DynamicInclude } from '../../../src/engine/play.ts';
 import { allEntries } from '../../../src/engine/tasks/entries.ts';
 import { compiled, fakeVariables, namesIn, problemsOf } from './project.ts';

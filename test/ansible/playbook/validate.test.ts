@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { Secret } from '../../../src/core/secret.ts';
+import { Secret } from '../../../src/core/secrets/secret.ts';
 import { compiled, firstTask, problemsOf } from './project.ts';
 
 /** A task at line 3, column 7 of a play. */

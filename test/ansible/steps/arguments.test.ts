@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { checkArguments, readArguments, readFreeForm } from '../../../src/ansible/steps/read-arguments.ts';
 import { statStep } from '../../../src/ansible/steps/stat.ts';
 import { FleetError, FleetErrors } from '../../../src/core/errors.ts';
-import { Secret } from '../../../src/core/secret.ts';
+import { Secret } from '../../../src/core/secrets/secret.ts';
 import type { AnyStep } from '../../../src/engine/step.ts';
 import { stepNamed } from '../../../src/k3s/all-steps/step-library.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { readArguments } from '../../../src/ansible/steps/read-arguments.ts';
-import { Secret } from '../../../src/core/secret.ts';
+import { Secret } from '../../../src/core/secrets/secret.ts';
 import { dangersOf } from '../../../src/engine/approval/detect-dangers.ts';
 import { stepNamed } from '../../../src/k3s/all-steps/step-library.ts';
 import { hostView } from './here.ts';

@@ -7,7 +7,7 @@ import { matchesVersion } from '../../../src/ansible/steps/package-change.ts';
 import { readArguments } from '../../../src/ansible/steps/read-arguments.ts';
 import { sysctlStep } from '../../../src/ansible/steps/sysctl.ts';
 import { responseOf } from '../../../src/ansible/steps/uri.ts';
-import { Secret } from '../../../src/core/secret.ts';
+import { Secret } from '../../../src/core/secrets/secret.ts';
 import type { Plan } from '../../../src/engine/step.ts';
 import { stepNamed } from '../../../src/k3s/all-steps/step-library.ts';
 import { hostView } from './here.ts';

@@ -7,7 +7,7 @@ import { isOutOfReach } from '../../../src/ansible/facts/file-details.ts';
 import { foundFiles } from '../../../src/ansible/facts/found-files.ts';
 import { copyStep } from '../../../src/ansible/steps/copy.ts';
 import { statStep } from '../../../src/ansible/steps/stat.ts';
-import { Secret } from '../../../src/core/secret.ts';
+import { Secret } from '../../../src/core/secrets/secret.ts';
 import { raw, sh } from '../../../src/core/shell.ts';
 import type { Fact } from '../../../src/engine/fact.ts';
 import { withAbsolutePaths } from '../../../src/engine/tasks/host-paths.ts';

@@ -10,7 +10,7 @@ import type { Identity } from '../../../src/ansible/facts/identity.ts';
 import { copyStep } from '../../../src/ansible/steps/copy.ts';
 import { fileStep } from '../../../src/ansible/steps/file.ts';
 import { resolveMode } from '../../../src/ansible/steps/file-attributes.ts';
-import { Secret } from '../../../src/core/secret.ts';
+import { Secret } from '../../../src/core/secrets/secret.ts';
 import type { Plan } from '../../../src/engine/step.ts';
 import { hostView } from './here.ts';
 

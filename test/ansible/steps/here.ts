@@ -4,7 +4,7 @@ import { dirname } from 'node:path';
 import { renderFile } from '../../../src/ansible/jinja/template.ts';
 import { TemplateFile } from '../../../src/ansible/jinja/template-file.ts';
 import { readArguments } from '../../../src/ansible/steps/read-arguments.ts';
-import { reveal, Secret } from '../../../src/core/secret.ts';
+import { reveal, Secret } from '../../../src/core/secrets/secret.ts';
 import type { ShellScript } from '../../../src/core/shell.ts';
 import type { Action } from '../../../src/engine/action.ts';
 import { scriptOf } from '../../../src/engine/actions/action-script.ts';

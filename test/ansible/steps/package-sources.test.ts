@@ -11,7 +11,7 @@ import { rpmKeyStep } from '../../../src/ansible/steps/rpm-key.ts';
 import { smallFile } from '../../../src/ansible/steps/small-file.ts';
 import { yumRepositoryStep } from '../../../src/ansible/steps/yum-repository.ts';
 import { zypperRepositoryStep } from '../../../src/ansible/steps/zypper-repository.ts';
-import { armored, publicKeysOf } from '../../../src/core/openpgp.ts';
+import { armored, publicKeysOf } from '../../../src/core/archives/openpgp.ts';
 import { refuse } from '../../../src/engine/step.ts';
 import { hostView, runIn, shells } from './here.ts';
 import { actionsOf, scriptsOf, writtenBy } from './planned.ts';

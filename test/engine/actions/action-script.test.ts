@@ -14,7 +14,7 @@ import {
 import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { Secret } from '../../../src/core/secret.ts';
+import { Secret } from '../../../src/core/secrets/secret.ts';
 import { sh } from '../../../src/core/shell.ts';
 import type { Write } from '../../../src/engine/action.ts';
 import { scriptOf } from '../../../src/engine/actions/action-script.ts';

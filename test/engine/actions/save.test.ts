@@ -15,7 +15,7 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { Secret } from '../../../src/core/secret.ts';
+import { Secret } from '../../../src/core/secrets/secret.ts';
 import { saveFile } from '../../../src/engine/actions/save.ts';
 import { machine } from '../../../src/engine/locks/owner.ts';
 import { gitIn } from '../../gitops/since/repository.ts';

@@ -1,6 +1,6 @@
 import { Type } from '@sinclair/typebox';
 import { describe, expect, test } from 'vitest';
-import { KeyedDigests } from '../../../src/core/keyed-digest.ts';
+import { KeyedDigests } from '../../../src/core/secrets/keyed-digest.ts';
 import { raw } from '../../../src/core/shell.ts';
 import type { Run } from '../../../src/engine/action.ts';
 import { Approval } from '../../../src/engine/approval/approval.ts';

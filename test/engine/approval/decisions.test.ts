@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { KeyedDigests } from '../../../src/core/keyed-digest.ts';
+import { KeyedDigests } from '../../../src/core/secrets/keyed-digest.ts';
 import { compareDecisions, type Decision, decisionsOf } from '../../../src/engine/approval/decisions.ts';
 import { here, only, planned, play } from '../run-here.ts';
 

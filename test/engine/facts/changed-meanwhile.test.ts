@@ -4,7 +4,7 @@ import { Type } from '@sinclair/typebox';
 import { expect, it } from 'vitest';
 import type { ErrorCode } from '../../../src/core/declare-error.ts';
 import { FleetError } from '../../../src/core/errors.ts';
-import { Secret } from '../../../src/core/secret.ts';
+import { Secret } from '../../../src/core/secrets/secret.ts';
 import { sh } from '../../../src/core/shell.ts';
 import { changedMeanwhile } from '../../../src/engine/action.ts';
 import { ask, askControl } from '../../../src/engine/fact.ts';

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { KeyedDigests } from '../../../src/core/keyed-digest.ts';
-import { Redactor } from '../../../src/core/secret.ts';
+import { KeyedDigests } from '../../../src/core/secrets/keyed-digest.ts';
+import { Redactor } from '../../../src/core/secrets/secret.ts';
 import type { StampedEvent } from '../../../src/engine/event.ts';
 import { differencesFrom } from '../../../src/gitops/saved-plan/compare.ts';
 import { plannedCluster } from '../../../src/gitops/saved-plan/one-cluster.ts';

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { Redactor } from '../../../src/core/secret.ts';
+import { Redactor } from '../../../src/core/secrets/secret.ts';
 import { changeDigests } from '../../../src/engine/approval/change-digest.ts';
 import type { StampedEvent } from '../../../src/engine/event.ts';
 import type { AnyChange } from '../../../src/engine/step.ts';

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { sha256Of } from '../../../src/ansible/facts/file.ts';
 import { protectDisabledManifests } from '../../../src/k3s/addons/disabled-manifests.ts';
 import { writtenRecord } from '../../../src/k3s/facts/written-files.ts';
-import { k3sNode } from '../../../src/k3s/node/node.ts';
+import { k3sNode } from '../../../src/k3s/node-view/node.ts';
 import { ApiFailure } from '../../../src/kubernetes/api-failure.ts';
 import { emptyFolder } from '../../cli/run-fleet.ts';
 import type { Served } from '../../kubernetes/api-with.ts';

@@ -3,8 +3,8 @@ import { noContent } from '../../../src/ansible/facts/file.ts';
 import type { AddonObjects } from '../../../src/k3s/addons/facts/addon-objects.ts';
 import { k3sServiceStep } from '../../../src/k3s/addons/start-impact.ts';
 import { assessed } from '../../engine/assessed.ts';
+import { planFor, requests } from '../restore/rules/restore-requests.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
-import { planFor, requests } from '../rules/restore-requests.ts';
 import { plainInstallation } from '../rules/seen-of.ts';
 
 type Values = Readonly<Record<string, unknown>>;

@@ -12,7 +12,7 @@ import type { AirgapFile } from '../../../src/k3s/facts/airgap-folder.ts';
 import type { InspectedFile } from '../../../src/k3s/facts/airgap-inspection.ts';
 import type { ImageArchive } from '../../../src/k3s/facts/images.ts';
 import { mustParseVersion, parseVersion } from '../../../src/k3s/rules/version.ts';
-import { disk, runningWithDefaults, spaceOn } from '../node/space-fixtures.ts';
+import { disk, runningWithDefaults, spaceOn } from '../disk/space-fixtures.ts';
 import { actionsIn, decided, nodesOf, phraseOf, scriptsIn, settled } from '../rules/inventory-of.ts';
 
 const release = 'v1.33.4+k3s1';

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { verifyFolder } from '../../../src/airgap/verify.ts';
-import { tarEnd, tarHeader } from '../../../src/core/tar.ts';
+import { tarEnd, tarHeader } from '../../../src/core/archives/tar.ts';
 import type { AnyStep, Notice } from '../../../src/engine/step.ts';
 import { k3sAirgapStep } from '../../../src/k3s/airgap/airgap.ts';
 import { archiveContent } from '../../../src/k3s/airgap/facts/archived-images.ts';
@@ -26,7 +26,7 @@ import {
   tarOfAll,
 } from '../../fleet/image-archives.ts';
 import { provideProgram } from '../../fleet/machine.ts';
-import { runningWithDefaults, withFreeKiB } from '../node/space-fixtures.ts';
+import { runningWithDefaults, withFreeKiB } from '../disk/space-fixtures.ts';
 import { type AnyPlan, actionsIn, nodesOf, scriptsIn } from '../rules/inventory-of.ts';
 
 /** Real files in a directory, judged by the steps of a run, by `fleet airgap verify` and by `fleet validate`. */

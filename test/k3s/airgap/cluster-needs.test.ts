@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { needsOfCluster } from '../../../src/k3s/airgap/cluster-needs.ts';
-import { k3sNode } from '../../../src/k3s/node/node.ts';
+import { k3sNode } from '../../../src/k3s/node-view/node.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
 
 /** Prints a pod with the image that the values name, in place of a chart. */

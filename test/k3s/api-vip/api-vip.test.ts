@@ -5,9 +5,10 @@ import { k3sKeepalivedStep } from '../../../src/k3s/api-vip/keepalived.ts';
 import { addressesIn } from '../../../src/k3s/api-vip/keepalived-files.ts';
 import { k3sApiVipHeldStep } from '../../../src/k3s/api-vip/vip-owner.ts';
 import { type VipService, vipConfigPath, vipService } from '../../../src/k3s/facts/keepalived.ts';
-import { writtenNetwork } from '../../../src/k3s/node/addresses.ts';
-import { agentJoinUrl, serverJoinUrl } from '../../../src/k3s/node/join-url.ts';
-import { clientUrl, k3sNode } from '../../../src/k3s/node/node.ts';
+import { writtenNetwork } from '../../../src/k3s/network/addresses.ts';
+import { clientUrl } from '../../../src/k3s/network/api-address.ts';
+import { agentJoinUrl, serverJoinUrl } from '../../../src/k3s/network/join-url.ts';
+import { k3sNode } from '../../../src/k3s/node-view/node.ts';
 import {
   type AnyPlan,
   actionsIn,

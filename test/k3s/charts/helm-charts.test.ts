@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { afterAll, describe, expect, it } from 'vitest';
-import { jsonOf, reveal, Secret } from '../../../src/core/secret.ts';
+import { jsonOf, reveal, Secret } from '../../../src/core/secrets/secret.ts';
 import type { Delay, Wait } from '../../../src/engine/action.ts';
 import { dataDeletedBy } from '../../../src/engine/action.ts';
 import { describeAction } from '../../../src/engine/actions/action-text.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { readArguments } from '../../../src/ansible/steps/read-arguments.ts';
-import { Secret } from '../../../src/core/secret.ts';
+import { Secret } from '../../../src/core/secrets/secret.ts';
 import { raw, sh } from '../../../src/core/shell.ts';
 import { dangersOf } from '../../../src/engine/approval/detect-dangers.ts';
 import type { Fact } from '../../../src/engine/fact.ts';

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { Secret } from '../../../src/core/secret.ts';
+import { Secret } from '../../../src/core/secrets/secret.ts';
 import type { Fact } from '../../../src/engine/fact.ts';
 import { nextDatabase } from '../../../src/k3s/facts/aside-folders.ts';
 import { nodeCertificates } from '../../../src/k3s/facts/certificates.ts';

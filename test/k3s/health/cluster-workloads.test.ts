@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { type ClusterWorkloads, clusterWorkloads } from '../../../src/k3s/health/facts/cluster-workloads.ts';
 import { notRunningIn } from '../../../src/k3s/health/not-running.ts';
-import { k3sNode } from '../../../src/k3s/node/node.ts';
+import { k3sNode } from '../../../src/k3s/node-view/node.ts';
 import { ApiFailure } from '../../../src/kubernetes/api-failure.ts';
 import { apiWith, readFrom, type Served } from '../../kubernetes/api-with.ts';
 import { nodesOf } from '../rules/inventory-of.ts';

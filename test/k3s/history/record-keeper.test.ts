@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { Redactor } from '../../../src/core/secret.ts';
+import { Redactor } from '../../../src/core/secrets/secret.ts';
 import { sh } from '../../../src/core/shell.ts';
 import { newRunId } from '../../../src/engine/events/run-id.ts';
 import type { RolloutRun } from '../../../src/engine/waves.ts';

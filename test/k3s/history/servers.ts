@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { FleetError } from '../../../src/core/errors.ts';
-import { Redactor } from '../../../src/core/secret.ts';
+import { Redactor } from '../../../src/core/secrets/secret.ts';
 import { newRunId } from '../../../src/engine/events/run-id.ts';
 import type { Fact } from '../../../src/engine/fact.ts';
 import type { Notice } from '../../../src/engine/impact.ts';

@@ -3,7 +3,7 @@ import type { Host } from '../../../src/engine/fleet.ts';
 import { viewOf } from '../../../src/engine/step.ts';
 import { pathsText } from '../../../src/k3s/host/firewall-paths.ts';
 import { closedPathsOn } from '../../../src/k3s/host/firewall-verdict.ts';
-import { k3sNode } from '../../../src/k3s/node/node.ts';
+import { k3sNode } from '../../../src/k3s/node-view/node.ts';
 import { type FakeFleet, startNodes } from '../../fleet/nodes.ts';
 import { on } from '../../up/lab.ts';
 import { type Nodes, nodesOf } from '../rules/inventory-of.ts';

@@ -7,13 +7,13 @@ import { k3sFirewallStep } from '../../../src/k3s/host/firewall.ts';
 import { type FirewallNeeds, firewallNeeds } from '../../../src/k3s/host/firewall-needs.ts';
 import { desiredOf, firewalldClients } from '../../../src/k3s/host/firewalld-files.ts';
 import { readUfwRule } from '../../../src/k3s/host/ufw.ts';
-import { k3sNode } from '../../../src/k3s/node/node.ts';
 import {
   containsNetwork,
   normalNetwork,
   openingsOf,
   portText,
-} from '../../../src/k3s/rules/network-needs.ts';
+} from '../../../src/k3s/network/rules/network-needs.ts';
+import { k3sNode } from '../../../src/k3s/node-view/node.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
 
 /** One node of a cluster: `s1` at 10.0.0.1 …, agents `a1` at 10.0.1.1 …. */

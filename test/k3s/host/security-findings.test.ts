@@ -6,8 +6,8 @@ import { planPackages } from '../../../src/ansible/steps/package-change.ts';
 import { k3sAirgapSelinuxStep } from '../../../src/k3s/airgap/selinux.ts';
 import { selinuxPolicy } from '../../../src/k3s/host/facts/selinux-policy.ts';
 import { k3sSelinuxStep } from '../../../src/k3s/host/selinux.ts';
+import { withFreeKiB } from '../disk/space-fixtures.ts';
 import { MovedRoot } from '../node/moved-root.ts';
-import { withFreeKiB } from '../node/space-fixtures.ts';
 import { type Answers, factNamed, findingsFor } from '../preflight/checked-host.ts';
 import { type AnyPlan, decided, nodesOf } from '../rules/inventory-of.ts';
 

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { validateFleet } from '../../../src/k3s/inventory/validate.ts';
-import { nodeIn, writtenNetwork } from '../../../src/k3s/node/addresses.ts';
-import { listenPortOf } from '../../../src/k3s/node/api-address.ts';
-import { certificateNames } from '../../../src/k3s/node/certificate-names.ts';
-import { agentJoinUrl } from '../../../src/k3s/node/join-url.ts';
-import { clientUrl, k3sNode } from '../../../src/k3s/node/node.ts';
+import { nodeIn, writtenNetwork } from '../../../src/k3s/network/addresses.ts';
+import { clientUrl, listenPortOf } from '../../../src/k3s/network/api-address.ts';
+import { certificateNames } from '../../../src/k3s/network/certificate-names.ts';
+import { agentJoinUrl } from '../../../src/k3s/network/join-url.ts';
+import { k3sNode } from '../../../src/k3s/node-view/node.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
 
 describe('api_endpoint', () => {

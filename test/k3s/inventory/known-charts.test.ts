@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { stringify } from 'yaml';
 import { asFleetErrors } from '../../../src/core/errors.ts';
-import { Secret, withSecretsRevealed } from '../../../src/core/secret.ts';
+import { Secret, withSecretsRevealed } from '../../../src/core/secrets/secret.ts';
 import type { Chart } from '../../../src/k3s/inventory/charts/chart.ts';
 import { checkCharts } from '../../../src/k3s/inventory/charts/known/check.ts';
 import { settingsOf } from '../../../src/k3s/inventory/settings.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Secret } from '../../../src/core/secret.ts';
+import type { Secret } from '../../../src/core/secrets/secret.ts';
 import { normalizeValue } from '../../../src/k3s/inventory/normalize-value.ts';
 import { type NodeSettings, settingsOf } from '../../../src/k3s/inventory/settings.ts';
 import { validateFleet } from '../../../src/k3s/inventory/validate.ts';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { parse } from 'yaml';
-import { Secret } from '../../../src/core/secret.ts';
+import { Secret } from '../../../src/core/secrets/secret.ts';
 import type { HostView } from '../../../src/engine/step.ts';
 import { clustersOf } from '../../../src/k3s/inventory/cluster.ts';
 import { uniqueName } from '../../../src/k3s/inventory/unique-names.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { clientAddress } from '../../../src/k3s/kubeconfig/current-servers.ts';
-import { k3sNode } from '../../../src/k3s/node/node.ts';
+import { k3sNode } from '../../../src/k3s/node-view/node.ts';
 import { identifyCluster } from '../../../src/k3s/planner/cluster-identity.ts';
 import { recordedServer } from '../rules/identities-of.ts';
 import { nodesOf } from '../rules/inventory-of.ts';

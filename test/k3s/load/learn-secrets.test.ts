@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { stringify } from 'yaml';
 import { loadFleet } from '../../../src/ansible/inventory/load-fleet.ts';
-import { Redactor } from '../../../src/core/secret.ts';
+import { Redactor } from '../../../src/core/secrets/secret.ts';
 import { learnSecrets } from '../../../src/k3s/load/learn-secrets.ts';
 
 it.each([

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { bundledPlaybook } from '../../../src/ansible/playbook/bundled.ts';
 import { compilePlaybook } from '../../../src/ansible/playbook/compile.ts';
 import { orElse } from '../../../src/core/or-else.ts';
-import { Redactor, Secret } from '../../../src/core/secret.ts';
+import { Redactor, Secret } from '../../../src/core/secrets/secret.ts';
 import { allEntries } from '../../../src/engine/tasks/entries.ts';
 import { readsOutside } from '../../../src/engine/tasks/task-reads.ts';
 import { allSteps, stepNamed } from '../../../src/k3s/all-steps/step-library.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Secret } from '../../../src/core/secret.ts';
+import { Secret } from '../../../src/core/secrets/secret.ts';
 import { objectChanges } from '../../../src/k3s/manifests/object-changes.ts';
 import { planLines } from '../node/plan-lines.ts';
 

@@ -1,9 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { stringify } from 'yaml';
 import { viewOf } from '../../../src/engine/step.ts';
+import { clientUrl } from '../../../src/k3s/network/api-address.ts';
 import type { ClusterNetwork } from '../../../src/k3s/network/cluster-network.ts';
-import { agentJoinUrl, mayJoinUnreachable, serverJoinUrl } from '../../../src/k3s/node/join-url.ts';
-import { clientUrl, k3sNode } from '../../../src/k3s/node/node.ts';
+import { agentJoinUrl, mayJoinUnreachable, serverJoinUrl } from '../../../src/k3s/network/join-url.ts';
+import { k3sNode } from '../../../src/k3s/node-view/node.ts';
 import { fleetOf, type Machine, networkOf } from './machines.ts';
 
 type Vars = Readonly<Record<string, unknown>>;

@@ -5,10 +5,10 @@ import { loadFleet } from '../../../src/ansible/inventory/load-fleet.ts';
 import type { Fleet } from '../../../src/engine/fleet.ts';
 import { clusterOf } from '../../../src/k3s/inventory/cluster.ts';
 import { defaultInTemplates } from '../../../src/k3s/inventory/variables.ts';
+import { clusterNetwork } from '../../../src/k3s/network/addresses.ts';
 import type { ClusterNetwork } from '../../../src/k3s/network/cluster-network.ts';
 import type { NetworkReport } from '../../../src/k3s/network/facts/network-report.ts';
 import { parseNodeRoutes } from '../../../src/k3s/network/facts/node-routes.ts';
-import { clusterNetwork } from '../../../src/k3s/node/addresses.ts';
 
 export interface Machine {
   /** The addresses of eth0, eth1 …, with spaces between those of one interface. eth0 has the default route. */

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { noContent } from '../../../src/ansible/facts/file.ts';
-import { Secret, secretsIn } from '../../../src/core/secret.ts';
+import { Secret, secretsIn } from '../../../src/core/secrets/secret.ts';
 import {
   type AgentToken,
   agentTokens,
@@ -10,7 +10,7 @@ import {
 import type { InstalledBinary } from '../../../src/k3s/facts/binary.ts';
 import { admission, k3sAgentTokenStep } from '../../../src/k3s/node/agent-admission.ts';
 import { agentsWithServerToken, type NodeTokens, tokenForAgent } from '../../../src/k3s/node/agent-token.ts';
-import { k3sNode } from '../../../src/k3s/node/node.ts';
+import { k3sNode } from '../../../src/k3s/node-view/node.ts';
 import { k3sNodeAbsentStep } from '../../../src/k3s/removal/node-absent.ts';
 import { k3sUnmanagedNodesStep } from '../../../src/k3s/removal/unmanaged-nodes.ts';
 import { newOwnToken, ownTokenIn } from '../../../src/k3s/rules/bootstrap-token.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { sha256Of } from '../../../src/ansible/facts/file.ts';
-import { Secret } from '../../../src/core/secret.ts';
+import { Secret } from '../../../src/core/secrets/secret.ts';
 import { k3sChartsStep } from '../../../src/k3s/airgap/charts.ts';
 import type { InUse } from '../../../src/k3s/facts/in-use.ts';
 import type { K3sNode, K3sNodes } from '../../../src/k3s/facts/nodes.ts';

@@ -7,11 +7,12 @@ import type { InstalledBinary } from '../../../src/k3s/facts/binary.ts';
 import type { InUse } from '../../../src/k3s/facts/in-use.ts';
 import type { ServerData } from '../../../src/k3s/facts/server-data.ts';
 import { k3sBinaryStep } from '../../../src/k3s/node/binary.ts';
-import { k3sNode } from '../../../src/k3s/node/node.ts';
 import { restoreLabels } from '../../../src/k3s/node/selinux-labels.ts';
+import { k3sNode } from '../../../src/k3s/node-view/node.ts';
 import { mustParseVersion, parseVersion } from '../../../src/k3s/rules/version.ts';
 import { k3sStageStep } from '../../../src/k3s/upgrade/stage.ts';
 import { runIn } from '../../ansible/steps/here.ts';
+import { disk, runningWithDefaults, spaceOn } from '../disk/space-fixtures.ts';
 import {
   actionsIn,
   decided,
@@ -22,7 +23,6 @@ import {
   settled,
 } from '../rules/inventory-of.ts';
 import { member, noData as none } from '../rules/seen-of.ts';
-import { disk, runningWithDefaults, spaceOn } from './space-fixtures.ts';
 
 const running: InUse = {
   state: 'active',

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { sha256Of } from '../../../src/ansible/facts/file.ts';
-import { Secret } from '../../../src/core/secret.ts';
+import { Secret } from '../../../src/core/secrets/secret.ts';
 import type { HostView } from '../../../src/engine/step.ts';
 import type { K3sNode, K3sNodes, LabelsAndTaints } from '../../../src/k3s/facts/nodes.ts';
 import { noTraces } from '../../../src/k3s/facts/traces.ts';
@@ -14,6 +14,7 @@ import { k3sRunningStep } from '../../../src/k3s/node/start-stop-restart.ts';
 import { k3sLeftoversStep } from '../../../src/k3s/removal/leftovers.ts';
 import { k3sNodeAbsentStep } from '../../../src/k3s/removal/node-absent.ts';
 import { k3sUnmanagedNodesStep } from '../../../src/k3s/removal/unmanaged-nodes.ts';
+import { withFreeKiB } from '../disk/space-fixtures.ts';
 import {
   type AnyPlan,
   actionsIn,
@@ -34,7 +35,6 @@ import {
   stopped,
   uninitialized,
 } from '../rules/seen-of.ts';
-import { withFreeKiB } from './space-fixtures.ts';
 
 const taintsWait = 'wait up to 60 s for a1 to have its taints';
 

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import type { HostView } from '../../../src/engine/step.ts';
-import { writtenNetwork } from '../../../src/k3s/node/addresses.ts';
-import { listenPortOf, mayHaveKeptPort } from '../../../src/k3s/node/api-address.ts';
+import { writtenNetwork } from '../../../src/k3s/network/addresses.ts';
+import { endpointUrl, listenPortOf, mayHaveKeptPort } from '../../../src/k3s/network/api-address.ts';
+import { serverJoinUrl } from '../../../src/k3s/network/join-url.ts';
 import { k3sInstallStep } from '../../../src/k3s/node/install.ts';
-import { serverJoinUrl } from '../../../src/k3s/node/join-url.ts';
-import { endpointUrl, k3sNode } from '../../../src/k3s/node/node.ts';
-import { k3sSetting } from '../../../src/k3s/node/written-settings.ts';
+import { k3sNode } from '../../../src/k3s/node-view/node.ts';
+import { k3sSetting } from '../../../src/k3s/node-view/written-settings.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
 
 const disk = '/mnt/ssd/k3s';

@@ -3,7 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { loadFleet } from '../../../src/ansible/inventory/load-fleet.ts';
-import { clientUrl, endpointUrl, type K3sNodeView, k3sNode } from '../../../src/k3s/node/node.ts';
+import { clientUrl, endpointUrl } from '../../../src/k3s/network/api-address.ts';
+import { k3sNode } from '../../../src/k3s/node-view/node.ts';
+import type { K3sNodeView } from '../../../src/k3s/node-view/node-view.ts';
 
 /** The node s1 as a2 or s1 itself sees it, with these lines of the inventory about s1. */
 async function nodeWith(...lines: readonly string[]): Promise<K3sNodeView> {

@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { noContent } from '../../../src/ansible/facts/file.ts';
 import { configParts } from '../../../src/k3s/facts/config-parts.ts';
 import { type Installation, installation } from '../../../src/k3s/facts/installation.ts';
-import type { ConfigFiles } from '../../../src/k3s/node/host-settings.ts';
+import type { ConfigFiles } from '../../../src/k3s/node-view/host-settings.ts';
 import { configPath, type Role, unitName } from '../../../src/k3s/rules/paths.ts';
 import { noConfigFiles } from '../rules/seen-of.ts';
 import { MovedRoot } from './moved-root.ts';

@@ -4,7 +4,7 @@ import type { Delay } from '../../../src/engine/action.ts';
 import type { FactReader } from '../../../src/engine/fact.ts';
 import type { ImageImport } from '../../../src/k3s/facts/image-import.ts';
 import { importsBeforeStart, importsInCluster, importsOnNode } from '../../../src/k3s/node/import-watch.ts';
-import { k3sNode } from '../../../src/k3s/node/node.ts';
+import { k3sNode } from '../../../src/k3s/node-view/node.ts';
 import { passTime } from '../../core/pass-time.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
 

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { Secret } from '../../../src/core/secret.ts';
+import { Secret } from '../../../src/core/secrets/secret.ts';
 import type { AirgapFile } from '../../../src/k3s/facts/airgap-folder.ts';
 import type { InUse } from '../../../src/k3s/facts/in-use.ts';
 import type { Installation } from '../../../src/k3s/facts/installation.ts';
 import type { ServerData } from '../../../src/k3s/facts/server-data.ts';
 import { k3sInstallStep } from '../../../src/k3s/node/install.ts';
-import { parseEnvFile } from '../../../src/k3s/rules/env-file.ts';
+import { parseEnvFile } from '../../../src/k3s/systemd/env-file.ts';
 import {
   actionsIn,
   clusterToken,

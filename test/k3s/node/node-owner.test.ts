@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import type { AnyStep } from '../../../src/engine/step.ts';
+import { k3sDrainStep, k3sUncordonStep } from '../../../src/k3s/drain/drain-steps.ts';
 import type { K3sNode } from '../../../src/k3s/facts/nodes.ts';
 import { noTraces } from '../../../src/k3s/facts/traces.ts';
 import { k3sNodeLabelsStep } from '../../../src/k3s/node/node-labels.ts';
@@ -7,7 +8,6 @@ import { whyNotOwnNode } from '../../../src/k3s/node/node-owner.ts';
 import { k3sStaleNodeStep } from '../../../src/k3s/node/stale-node.ts';
 import { k3sNodeAbsentStep } from '../../../src/k3s/removal/node-absent.ts';
 import { k3sOtherRoleStep } from '../../../src/k3s/removal/other-role.ts';
-import { k3sDrainStep, k3sUncordonStep } from '../../../src/k3s/upgrade/drain.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
 import { agentNode, plainInstallation, running, serverNode } from '../rules/seen-of.ts';
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { oldData } from '../../../src/k3s/facts/old-data.ts';
-import { k3sNode } from '../../../src/k3s/node/node.ts';
 import { k3sOldDataStep, oldDataWarnings } from '../../../src/k3s/node/old-data.ts';
+import { k3sNode } from '../../../src/k3s/node-view/node.ts';
 import { here, isIsolated, onHost } from '../../engine/run-here.ts';
 import { decided, nodesOf } from '../rules/inventory-of.ts';
 import { noConfigFiles, plainInstallation, running, stopped } from '../rules/seen-of.ts';

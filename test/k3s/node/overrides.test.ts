@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { k3sNode } from '../../../src/k3s/node/node.ts';
 import { overrideNotice, overridesOf } from '../../../src/k3s/node/overrides.ts';
 import { runsOtherVersion, staleFlagsNotice } from '../../../src/k3s/node/running-process.ts';
 import { overridingTokens } from '../../../src/k3s/node/written-token.ts';
+import { k3sNode } from '../../../src/k3s/node-view/node.ts';
 import { serviceChecks } from '../../../src/k3s/preflight/service-findings.ts';
 import { meansTheSame } from '../../../src/k3s/rules/config-text.ts';
 import { parseVersion } from '../../../src/k3s/rules/version.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { k3sNode } from '../../../src/k3s/node/node.ts';
-import { replacedComponents } from '../../../src/k3s/node/written-settings.ts';
+import { k3sNode } from '../../../src/k3s/node-view/node.ts';
+import { replacedComponents } from '../../../src/k3s/node-view/written-settings.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
 
 /** ServiceLB of k3s and MetalLB would overwrite each other's addresses. */

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import { Secret } from '../../../src/core/secret.ts';
+import { Secret } from '../../../src/core/secrets/secret.ts';
 import type { HostView } from '../../../src/engine/step.ts';
 import { configKeysDiff } from '../../../src/k3s/node/config-file.ts';
 import { environmentDiff, flagsDiff, newServiceDiff } from '../../../src/k3s/node/service-diff.ts';
 import { withoutSecretsOf } from '../../../src/k3s/node/shown-settings.ts';
-import { publicRegistries } from '../../../src/k3s/rules/registries-summary.ts';
+import { publicRegistries } from '../../../src/k3s/registries/rules/registries-summary.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
 import { planLines } from './plan-lines.ts';
 

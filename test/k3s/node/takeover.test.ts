@@ -11,13 +11,13 @@ import { type HostView, type Notice, problemOf, viewOf } from '../../../src/engi
 import { validateFleet } from '../../../src/k3s/inventory/validate.ts';
 import { defaultInTemplates } from '../../../src/k3s/inventory/variables.ts';
 import { k3sInstallStep } from '../../../src/k3s/node/install.ts';
-import { k3sRegistriesStep } from '../../../src/k3s/node/registries.ts';
 import { takeoverNotice } from '../../../src/k3s/node/takeover/inventory-lines.ts';
 import { type InstalledFiles, lostSettingsCheck } from '../../../src/k3s/node/takeover/lost-settings.ts';
-import { whyNotTakeOver } from '../../../src/k3s/node/takeover/unapproved-loss.ts';
+import { whyNotTakeOver } from '../../../src/k3s/preflight/unapproved-loss.ts';
+import { k3sRegistriesStep } from '../../../src/k3s/registries/registries.ts';
 import { configPath, registriesPath } from '../../../src/k3s/rules/paths.ts';
-import { editedAssignments } from '../../../src/k3s/rules/unit-edits.ts';
 import { parseVersion } from '../../../src/k3s/rules/version.ts';
+import { editedAssignments } from '../../../src/k3s/systemd/unit-edits.ts';
 import { approvalInputs } from '../../../src/k3s/up/up.ts';
 import { emptyFolder } from '../../cli/run-fleet.ts';
 import { inShell } from '../../kubernetes/api-with.ts';

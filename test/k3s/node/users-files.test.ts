@@ -12,7 +12,7 @@ import {
 import { dirname, relative } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { sha256Of } from '../../../src/ansible/facts/file.ts';
-import { Secret } from '../../../src/core/secret.ts';
+import { Secret } from '../../../src/core/secrets/secret.ts';
 import { isScripted, scriptOf } from '../../../src/engine/actions/action-script.ts';
 import type { Fact } from '../../../src/engine/fact.ts';
 import type { AnyStep } from '../../../src/engine/step.ts';
@@ -21,7 +21,7 @@ import { k3sCgroupsStep } from '../../../src/k3s/host/cgroups.ts';
 import { k3sHostsStep } from '../../../src/k3s/host/hosts.ts';
 import { k3sUserKubectlStep } from '../../../src/k3s/kubeconfig/user-kubectl.ts';
 import { k3sConfigStep } from '../../../src/k3s/node/config.ts';
-import { k3sRegistriesStep } from '../../../src/k3s/node/registries.ts';
+import { k3sRegistriesStep } from '../../../src/k3s/registries/registries.ts';
 import { configPath, registriesPath } from '../../../src/k3s/rules/paths.ts';
 import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
 import { k3sRollbackStep } from '../../../src/k3s/upgrade/rollback.ts';

@@ -1,8 +1,8 @@
 import { afterEach, expect, it, vi } from 'vitest';
 import { scaled } from '../../../src/core/timeout-factor.ts';
 import { startStateIn } from '../../../src/k3s/facts/start.ts';
-import { k3sNode } from '../../../src/k3s/node/node.ts';
 import { nodeWait } from '../../../src/k3s/node/readiness.ts';
+import { k3sNode } from '../../../src/k3s/node-view/node.ts';
 import { passTime } from '../../core/pass-time.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
 

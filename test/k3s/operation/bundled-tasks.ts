@@ -1,13 +1,13 @@
 import { bundledPlaybook } from '../../../src/ansible/playbook/bundled.ts';
 import { compilePlaybook } from '../../../src/ansible/playbook/compile.ts';
-import { Secret } from '../../../src/core/secret.ts';
+import { Secret } from '../../../src/core/secrets/secret.ts';
 import { type Fleet, OPERATION_INPUTS } from '../../../src/engine/fleet.ts';
 import type { Task } from '../../../src/engine/play.ts';
 import { allEntries } from '../../../src/engine/tasks/entries.ts';
 import { allSteps, stepNamed } from '../../../src/k3s/all-steps/step-library.ts';
 import type { OperationInputs } from '../../../src/k3s/inventory/operation-inputs.ts';
+import { planFor, requests } from '../restore/rules/restore-requests.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
-import { planFor, requests } from '../rules/restore-requests.ts';
 
 /** The playbooks that a command runs. All others are imported by these. */
 export const operationPlaybooks = [

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { Redactor, Secret } from '../../../src/core/secret.ts';
+import { Redactor, Secret } from '../../../src/core/secrets/secret.ts';
 import { allEntries } from '../../../src/engine/tasks/entries.ts';
 import { readsOutside } from '../../../src/engine/tasks/task-reads.ts';
 import {
@@ -15,8 +15,8 @@ import { loadCluster } from '../../../src/k3s/load/load-cluster.ts';
 import { prepareClusterRun } from '../../../src/k3s/operation/cluster-run.ts';
 import type { OperationContext } from '../../../src/k3s/operation/context.ts';
 import { emptyFolder, fleet } from '../../cli/run-fleet.ts';
+import { planFor, requests } from '../restore/rules/restore-requests.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
-import { planFor, requests } from '../rules/restore-requests.ts';
 
 const names = Object.keys(operationInputs) as InputName[];
 const everyInput = Object.fromEntries(names.map((name) => [name, true]));

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Redactor } from '../../../src/core/secret.ts';
+import { Redactor } from '../../../src/core/secrets/secret.ts';
 import { loadCluster } from '../../../src/k3s/load/load-cluster.ts';
 import type { OperationEvent } from '../../../src/k3s/operation/context.ts';
 import { prepareUp } from '../../../src/k3s/up/up.ts';

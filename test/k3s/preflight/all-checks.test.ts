@@ -5,7 +5,7 @@ import { preflightPage } from '../../../scripts/reference/preflight-page.ts';
 import { variableInfo } from '../../../src/k3s/inventory/variables.ts';
 import { allChecks, checkNames, explanations } from '../../../src/k3s/preflight/all-checks.ts';
 import { checksIn } from '../../../src/k3s/preflight/define-check.ts';
-import { withFreeKiB } from '../node/space-fixtures.ts';
+import { withFreeKiB } from '../disk/space-fixtures.ts';
 import { findingsOf } from './checked-host.ts';
 
 const directory = join(import.meta.dirname, '../../../src/k3s/preflight');

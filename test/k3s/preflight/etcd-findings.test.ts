@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { Secret } from '../../../src/core/secret.ts';
+import { Secret } from '../../../src/core/secrets/secret.ts';
 import { raw } from '../../../src/core/shell.ts';
 import { movedMember } from '../../../src/k3s/facts/etcd-members.ts';
 import { etcdDataCheck, etcdSpaceCheck, movedServerCheck } from '../../../src/k3s/preflight/etcd-findings.ts';

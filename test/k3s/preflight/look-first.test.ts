@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
-import { Secret } from '../../../src/core/secret.ts';
+import { Secret } from '../../../src/core/secrets/secret.ts';
 import type { ConfigPart } from '../../../src/k3s/facts/config-parts.ts';
 import type { Installation } from '../../../src/k3s/facts/installation.ts';
 import type { ServerData } from '../../../src/k3s/facts/server-data.ts';

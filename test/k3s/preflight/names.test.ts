@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { loadFleet } from '../../../src/ansible/inventory/load-fleet.ts';
 import { raw } from '../../../src/core/shell.ts';
 import { k3sHostsStep, withBlock } from '../../../src/k3s/host/hosts.ts';
-import { k3sNode } from '../../../src/k3s/node/node.ts';
+import { k3sNode } from '../../../src/k3s/node-view/node.ts';
 import { lookupChecks } from '../../../src/k3s/preflight/dns-findings.ts';
 import { parseReached, reachOf } from '../../../src/k3s/preflight/facts/reach.ts';
 import { neededNames } from '../../../src/k3s/preflight/needed-names.ts';

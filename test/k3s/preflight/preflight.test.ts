@@ -10,7 +10,7 @@ import {
   type Reach,
 } from '../../../src/k3s/preflight/facts/reach.ts';
 import type { SourceReached } from '../../../src/k3s/preflight/facts/sources.ts';
-import { withFreeKiB } from '../node/space-fixtures.ts';
+import { withFreeKiB } from '../disk/space-fixtures.ts';
 import { type Answers, factsOf, findingsOf, type TestHost } from './checked-host.ts';
 
 /** The findings for single faults. */

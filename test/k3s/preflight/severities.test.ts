@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { disk, spaceOn, withFreeKiB } from '../node/space-fixtures.ts';
+import { disk, spaceOn, withFreeKiB } from '../disk/space-fixtures.ts';
 import { type CheckedHost, findingsFor } from './checked-host.ts';
 
 const proxy = (list: string) => ({

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { k3sNode } from '../../../src/k3s/node/node.ts';
+import { k3sNode } from '../../../src/k3s/node-view/node.ts';
 import { containerdTemplateChecks } from '../../../src/k3s/preflight/containerd-template.ts';
 import { type GatewayCrd, gatewayCrds } from '../../../src/k3s/preflight/facts/gateway-crds.ts';
 import { hasTraefikValues, traefikObjects } from '../../../src/k3s/preflight/facts/traefik-objects.ts';

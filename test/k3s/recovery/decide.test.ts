@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Secret } from '../../../src/core/secret.ts';
+import { Secret } from '../../../src/core/secrets/secret.ts';
 import type { Operation, RestoreRecord } from '../../../src/k3s/facts/cluster-record.ts';
 import { admission } from '../../../src/k3s/history/operation-table.ts';
 import { type Cure, findCure } from '../../../src/k3s/recovery/decide.ts';

@@ -1,9 +1,10 @@
 import { expect, it } from 'vitest';
 import { contentOf } from '../../../src/ansible/facts/file.ts';
-import { Redactor } from '../../../src/core/secret.ts';
+import { Redactor } from '../../../src/core/secrets/secret.ts';
 import { firstNodeOf } from '../../../src/k3s/inventory/cluster.ts';
 import { loadCluster } from '../../../src/k3s/load/load-cluster.ts';
-import { clientUrl, k3sNode } from '../../../src/k3s/node/node.ts';
+import { clientUrl } from '../../../src/k3s/network/api-address.ts';
+import { k3sNode } from '../../../src/k3s/node-view/node.ts';
 import { nodeViewOf } from '../../../src/k3s/operation/loaded-cluster.ts';
 import { QueryResult } from '../../../src/k3s/operation/query-hosts.ts';
 import { neededEdits, withEdits } from '../../../src/k3s/recovery/inventory-edits.ts';

@@ -1,13 +1,13 @@
 /** Clusters as `fleet recover` observes them. The server `sN` has its etcd member at 10.0.0.N. */
-import { Secret } from '../../../src/core/secret.ts';
+import { Secret } from '../../../src/core/secrets/secret.ts';
 import type { Operation } from '../../../src/k3s/facts/cluster-record.ts';
 import type { EtcdMember } from '../../../src/k3s/facts/etcd-members.ts';
 import type { ServerIdentity } from '../../../src/k3s/facts/server-identity.ts';
 import { identifyCluster } from '../../../src/k3s/planner/cluster-identity.ts';
 import { findCure } from '../../../src/k3s/recovery/decide.ts';
 import type { ObservedNodes, ObservedServer } from '../../../src/k3s/recovery/observed-nodes.ts';
+import type { RecoveryDecision } from '../../../src/k3s/restore/rules/recovery-decision.ts';
 import type { EtcdFault } from '../../../src/k3s/rules/log-causes.ts';
-import type { RecoveryDecision } from '../../../src/k3s/rules/recovery-decision.ts';
 import { recordedServer, restoreOnS1 } from '../rules/identities-of.ts';
 import { serverNode } from '../rules/seen-of.ts';
 

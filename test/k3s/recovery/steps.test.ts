@@ -3,12 +3,12 @@ import { identifyCluster, type ObservedIdentities } from '../../../src/k3s/plann
 import { parseReached } from '../../../src/k3s/preflight/facts/reach.ts';
 import { k3sRecoveryBeginStep } from '../../../src/k3s/recovery/recovery-begin.ts';
 import { k3sRecoveryMembersStep } from '../../../src/k3s/recovery/recovery-members.ts';
-import type { RecoveryDecision } from '../../../src/k3s/rules/recovery-decision.ts';
-import { recoveryRequest } from '../../../src/k3s/rules/restore-plan.ts';
+import type { RecoveryDecision } from '../../../src/k3s/restore/rules/recovery-decision.ts';
+import { recoveryRequest } from '../../../src/k3s/restore/rules/restore-plan.ts';
 import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
-import { disk, spaceOn, withFreeKiB } from '../node/space-fixtures.ts';
+import { disk, spaceOn, withFreeKiB } from '../disk/space-fixtures.ts';
+import { planFor } from '../restore/rules/restore-requests.ts';
 import { actionsIn, decided, nodesOf } from '../rules/inventory-of.ts';
-import { planFor } from '../rules/restore-requests.ts';
 import { serverNode } from '../rules/seen-of.ts';
 import { away, type Found, missing, moved, observedOf, planOf, ready, starting } from './observed-of.ts';
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { type K3sTraces, noTraces } from '../../../src/k3s/facts/traces.ts';
 import { placesOf } from '../../../src/k3s/node/k3s-places.ts';
-import { k3sNode } from '../../../src/k3s/node/node.ts';
+import { k3sNode } from '../../../src/k3s/node-view/node.ts';
 import { uninstallDanger } from '../../../src/k3s/removal/absent.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
 

@@ -3,8 +3,8 @@ import type { Installation } from '../../../src/k3s/facts/installation.ts';
 import { noTraces } from '../../../src/k3s/facts/traces.ts';
 import { k3sInstallStep } from '../../../src/k3s/node/install.ts';
 import { absentActions } from '../../../src/k3s/removal/absent.ts';
-import { parseEnvFile } from '../../../src/k3s/rules/env-file.ts';
 import { formerAgentUnit } from '../../../src/k3s/rules/paths.ts';
+import { parseEnvFile } from '../../../src/k3s/systemd/env-file.ts';
 import {
   actionsIn,
   clusterToken,

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { KeptPath } from '../../../src/k3s/facts/traces.ts';
-import { k3sNode } from '../../../src/k3s/node/node.ts';
+import { k3sNode } from '../../../src/k3s/node-view/node.ts';
 import { lostSnapshots } from '../../../src/k3s/removal/lost-snapshots.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
 

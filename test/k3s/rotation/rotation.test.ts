@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { Secret } from '../../../src/core/secret.ts';
+import { Secret } from '../../../src/core/secrets/secret.ts';
 import type { AnyStep } from '../../../src/engine/step.ts';
 import type { FileAccess } from '../../../src/k3s/facts/file-access.ts';
 import type { InUse } from '../../../src/k3s/facts/in-use.ts';
@@ -21,7 +21,8 @@ import { k3sTokenMovableStep } from '../../../src/k3s/rotation/token-movable.ts'
 import { k3sTokenRotationStep } from '../../../src/k3s/rotation/token-rotation.ts';
 import { parseVersion } from '../../../src/k3s/rules/version.ts';
 import { k3sSnapshotStep } from '../../../src/k3s/snapshots/snapshot.ts';
-import { disk, spaceOn } from '../node/space-fixtures.ts';
+import { disk, spaceOn } from '../disk/space-fixtures.ts';
+import { planFor, requests } from '../restore/rules/restore-requests.ts';
 import { identitiesOf, rotating, withRecordIn } from '../rules/identities-of.ts';
 import {
   type AnyPlan,
@@ -32,7 +33,6 @@ import {
   shownOf,
   writtenBy,
 } from '../rules/inventory-of.ts';
-import { planFor, requests } from '../rules/restore-requests.ts';
 import { member, newTokenFacts, plainInstallation } from '../rules/seen-of.ts';
 
 const env = '/etc/systemd/system/k3s.service.env';

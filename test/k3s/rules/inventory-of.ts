@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { inspect } from 'node:util';
 import { stringify } from 'yaml';
 import { loadFleet } from '../../../src/ansible/inventory/load-fleet.ts';
-import { reveal } from '../../../src/core/secret.ts';
+import { reveal } from '../../../src/core/secrets/secret.ts';
 import { describeAction } from '../../../src/engine/actions/action-text.ts';
 import { OPERATION_INPUTS } from '../../../src/engine/fleet.ts';
 import type { Task } from '../../../src/engine/play.ts';

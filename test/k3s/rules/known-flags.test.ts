@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { disagreements, unknownSettings } from '../../../src/k3s/rules/known-flags.ts';
+import { unknownSettings } from '../../../src/k3s/rules/known-flags.ts';
 import type { Role } from '../../../src/k3s/rules/paths.ts';
 import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
+import { disagreements } from '../../../src/k3s/settings/shared-settings.ts';
 
 const found = (role: Role, version: string, config: Record<string, unknown>, args: string[] = []) =>
   unknownSettings(role, mustParseVersion(version), config, args);

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { messageOf } from '../../../src/k3s/facts/log-endings.ts';
-import { k3sNode } from '../../../src/k3s/node/node.ts';
 import { withAdvice } from '../../../src/k3s/node/start-failure.ts';
+import { k3sNode } from '../../../src/k3s/node-view/node.ts';
 import { causeOf } from '../../../src/k3s/rules/log-causes.ts';
 import { nodesOf } from './inventory-of.ts';
 

@@ -1,11 +1,11 @@
 import { noContent } from '../../../src/ansible/facts/file.ts';
-import { Secret } from '../../../src/core/secret.ts';
+import { Secret } from '../../../src/core/secrets/secret.ts';
 import type { InUse } from '../../../src/k3s/facts/in-use.ts';
 import type { Installation } from '../../../src/k3s/facts/installation.ts';
 import type { K3sNode } from '../../../src/k3s/facts/nodes.ts';
 import type { ServerData } from '../../../src/k3s/facts/server-data.ts';
 import { writtenFiles } from '../../../src/k3s/facts/written-files.ts';
-import type { ConfigFiles } from '../../../src/k3s/node/host-settings.ts';
+import type { ConfigFiles } from '../../../src/k3s/node-view/host-settings.ts';
 import { clusterToken } from './inventory-of.ts';
 
 /** What facts say of hosts that are as they should be, for tests of steps to vary. */

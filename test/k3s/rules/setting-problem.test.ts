@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { settingProblems } from '../../../src/k3s/rules/check-settings.ts';
 import { settingDetails } from '../../../src/k3s/rules/setting-problem.ts';
 import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
+import { settingProblems } from '../../../src/k3s/settings/check-settings.ts';
 
 const version = mustParseVersion('v1.33.99+k3s1');
 const problemsOf = (args: string[], config?: string) =>

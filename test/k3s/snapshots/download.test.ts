@@ -8,7 +8,7 @@ import { buffer } from 'node:stream/consumers';
 import { setImmediate } from 'node:timers/promises';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { describe, expect, it, vi } from 'vitest';
-import { Secret } from '../../../src/core/secret.ts';
+import { Secret } from '../../../src/core/secrets/secret.ts';
 import { sh } from '../../../src/core/shell.ts';
 import type { Upload } from '../../../src/engine/action.ts';
 import type { HostSession } from '../../../src/engine/hosts/host-session.ts';

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { k3sNode } from '../../../src/k3s/node/node.ts';
+import { k3sNode } from '../../../src/k3s/node-view/node.ts';
 import { binaryPath } from '../../../src/k3s/rules/paths.ts';
 import { scheduleScript } from '../../../src/k3s/snapshots/schedule-script.ts';
 import { availableShells, startOf } from '../../ansible/steps/here.ts';

@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { describe, expect, it } from 'vitest';
-import { Secret } from '../../../src/core/secret.ts';
+import { Secret } from '../../../src/core/secrets/secret.ts';
 import { openToken, sealFrom, sealToken, type TokenKeys } from '../../../src/k3s/snapshots/sealed-token.ts';
 import { emptyFolder } from '../../cli/run-fleet.ts';
 

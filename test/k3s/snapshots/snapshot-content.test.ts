@@ -2,7 +2,7 @@ import { createReadStream, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { deflateRawSync, gzipSync } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
-import { Secret } from '../../../src/core/secret.ts';
+import { Secret } from '../../../src/core/secrets/secret.ts';
 import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
 import { inspectedSnapshot } from '../../../src/k3s/snapshots/facts/snapshot-content.ts';
 import { requireRestorable } from '../../../src/k3s/snapshots/inspect.ts';

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { k3sNode } from '../../../src/k3s/node/node.ts';
-import { newDatabaseNeeds } from '../../../src/k3s/node/snapshot-space.ts';
-import { whyNoSpace } from '../../../src/k3s/node/space.ts';
+import { newDatabaseNeeds } from '../../../src/k3s/disk/snapshot-space.ts';
+import { whyNoSpace } from '../../../src/k3s/disk/space.ts';
+import { k3sNode } from '../../../src/k3s/node-view/node.ts';
 import { withRoomToSave } from '../../../src/k3s/snapshots/server-states.ts';
-import { disk, spaceOn } from '../node/space-fixtures.ts';
+import { disk, spaceOn } from '../disk/space-fixtures.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
 
 it('a restored etcd needs room for the copy that k3s reads at its start', () => {

@@ -13,11 +13,11 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { Secret } from '../../../src/core/secret.ts';
+import { Secret } from '../../../src/core/secrets/secret.ts';
 import type { ServerData } from '../../../src/k3s/facts/server-data.ts';
-import { k3sNode } from '../../../src/k3s/node/node.ts';
+import { k3sNode } from '../../../src/k3s/node-view/node.ts';
 import { nodePrograms } from '../../../src/k3s/preflight/rules/node-programs.ts';
-import { k3sRestoreSqliteStep, k3sRestoreUnpackedStep } from '../../../src/k3s/snapshots/restore-sqlite.ts';
+import { k3sRestoreSqliteStep, k3sRestoreUnpackedStep } from '../../../src/k3s/restore/restore-sqlite.ts';
 import { saveSqlite } from '../../../src/k3s/snapshots/save-sqlite.ts';
 import { emptyFolder } from '../../cli/run-fleet.ts';
 import { identitiesOf, restoreOnS1, withRecordIn } from '../rules/identities-of.ts';

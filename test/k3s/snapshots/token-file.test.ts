@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, readFileSync, realpathSync, writeFileSync } from
 import { dirname, join } from 'node:path';
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
 import { loadFleet } from '../../../src/ansible/inventory/load-fleet.ts';
-import { Secret } from '../../../src/core/secret.ts';
+import { Secret } from '../../../src/core/secrets/secret.ts';
 import { clustersOf } from '../../../src/k3s/inventory/cluster.ts';
 import { settingsOf } from '../../../src/k3s/inventory/settings.ts';
 import { tokenFileOf } from '../../../src/k3s/snapshots/token-file.ts';

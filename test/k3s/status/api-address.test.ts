@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { OpenConnection } from '../../../src/engine/hosts/sessions.ts';
 import { k3sNodes } from '../../../src/k3s/facts/nodes.ts';
-import { k3sNode } from '../../../src/k3s/node/node.ts';
+import { k3sNode } from '../../../src/k3s/node-view/node.ts';
 import { QueryResult } from '../../../src/k3s/operation/query-hosts.ts';
 import { type ApiAddress, apiAddress, vipFact, withProbe } from '../../../src/k3s/status/api-address.ts';
 import type { ObservedCluster } from '../../../src/k3s/status/observe-cluster.ts';

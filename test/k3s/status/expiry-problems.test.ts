@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { k3sNode } from '../../../src/k3s/node/node.ts';
+import { k3sNode } from '../../../src/k3s/node-view/node.ts';
 import { nodeExpiryProblems } from '../../../src/k3s/status/expiry-problems.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
 

@@ -6,6 +6,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { commandExited } from '../../../src/engine/error-codes.ts';
 import type { Task } from '../../../src/engine/play.ts';
 import type { AnyChange } from '../../../src/engine/step.ts';
+import { k3sDrainStep, k3sUncordonStep } from '../../../src/k3s/drain/drain-steps.ts';
 import type { BarePod } from '../../../src/k3s/facts/bare-pods.ts';
 import type { InUse } from '../../../src/k3s/facts/in-use.ts';
 import { type Kept, kept as keptFact } from '../../../src/k3s/facts/kept.ts';
@@ -17,7 +18,6 @@ import { summarizeChange } from '../../../src/k3s/operation/summarize-change.ts'
 import { k3sOtherRoleStep } from '../../../src/k3s/removal/other-role.ts';
 import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
 import { k3sSavedBeforeStep } from '../../../src/k3s/snapshots/before-upgrade.ts';
-import { k3sDrainStep, k3sUncordonStep } from '../../../src/k3s/upgrade/drain.ts';
 import { k3sFailedStep } from '../../../src/k3s/upgrade/failed.ts';
 import { k3sKeepStep } from '../../../src/k3s/upgrade/keep.ts';
 import { k3sRollbackStep } from '../../../src/k3s/upgrade/rollback.ts';

@@ -1,5 +1,5 @@
+import { releasedAnnotation } from '../../../src/k3s/drain/rules/released-pods.ts';
 import { cordonAnnotation, drainAnnotation, drainBaselineAnnotation } from '../../../src/k3s/facts/nodes.ts';
-import { releasedAnnotation } from '../../../src/k3s/node/released-pods.ts';
 
 /** Expands the short notation of the tests into objects of the API. */
 

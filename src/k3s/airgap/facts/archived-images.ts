@@ -1,18 +1,18 @@
 import { createHash, type Hash } from 'node:crypto';
 import { posix } from 'node:path';
 import pLimit from 'p-limit';
+import { type FileInTar, filesInTar, TarError } from '../../../core/archives/tar.ts';
+import { compressionOf, DecompressorError, unpacked, withHead } from '../../../core/archives/unpacked.ts';
+import { ZstdWindowError } from '../../../core/archives/zstd.ts';
 import { fileChunks } from '../../../core/file-chunks.ts';
 import { orElse } from '../../../core/or-else.ts';
 import { headOf, placeholderProblem } from '../../../core/placeholder-file.ts';
 import { whyFailed } from '../../../core/system-failure.ts';
-import { type FileInTar, filesInTar, TarError } from '../../../core/tar.ts';
 import { visible } from '../../../core/terminal-text.ts';
-import { compressionOf, DecompressorError, unpacked, withHead } from '../../../core/unpacked.ts';
-import { ZstdWindowError } from '../../../core/zstd.ts';
 import type { ControlFact } from '../../../engine/fact.ts';
 import { cachedStringsIn, readSize } from '../../../engine/transfer/local-file.ts';
 import { type AirgapFile, airgapFolder, archivesFor, compressionByName } from '../../facts/airgap-folder.ts';
-import { type ImageName, imageText } from '../../rules/image-name.ts';
+import { type ImageName, imageText } from '../../registries/rules/image-name.ts';
 import {
   type ArchivedFile,
   type ArchivedImage,

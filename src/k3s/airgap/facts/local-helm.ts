@@ -1,11 +1,11 @@
 import { join } from 'node:path';
+import { filesInTar } from '../../../core/archives/tar.ts';
+import { unpacked } from '../../../core/archives/unpacked.ts';
 import { writeAtomically } from '../../../core/atomic-write.ts';
 import { cacheFolder } from '../../../core/cache-folder.ts';
 import { findProgram, isExecutable } from '../../../core/local-system.ts';
 import { makeFolder } from '../../../core/make-folder.ts';
 import { kept } from '../../../core/once-per.ts';
-import { filesInTar } from '../../../core/tar.ts';
-import { unpacked } from '../../../core/unpacked.ts';
 import { cachedStringsIn, localFile } from '../../../engine/transfer/local-file.ts';
 import { archOf, type K3sArch } from '../../rules/version.ts';
 import { filesInArchive } from './archived-images.ts';

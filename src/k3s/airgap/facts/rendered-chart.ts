@@ -2,7 +2,7 @@ import { devNull } from 'node:os';
 import { join } from 'node:path';
 import { cacheFolder } from '../../../core/cache-folder.ts';
 import { runProgram } from '../../../core/local-program.ts';
-import { withSecretsRevealed } from '../../../core/secret.ts';
+import { withSecretsRevealed } from '../../../core/secrets/secret.ts';
 import { slowHostAdvice } from '../../../core/timeout-factor.ts';
 import { jsonText } from '../../../core/whole-number.ts';
 

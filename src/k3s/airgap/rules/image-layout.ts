@@ -1,6 +1,6 @@
 import { asDict, type Dict, isDict } from '../../../core/dict.ts';
 import { orElse } from '../../../core/or-else.ts';
-import { type ImageName, imageText, parseImageName } from '../../rules/image-name.ts';
+import { type ImageName, imageText, parseImageName } from '../../registries/rules/image-name.ts';
 
 /*
  * The images that k3s gets from the files of an archive. Source: `ImportIndex` in core/images/archive/importer.go of containerd, and

@@ -1,5 +1,5 @@
 import { listed } from '../../../core/words.ts';
-import { parseImageName } from '../../rules/image-name.ts';
+import { parseImageName } from '../../registries/rules/image-name.ts';
 import type { K3sArch } from '../../rules/version.ts';
 import { type ArchivedImage, anyPlatform } from './image-layout.ts';
 

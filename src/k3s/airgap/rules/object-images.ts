@@ -1,9 +1,9 @@
 import { parseDocument, stringify } from 'yaml';
 import { asDict, isDict } from '../../../core/dict.ts';
 import { orElse } from '../../../core/or-else.ts';
-import { isSecretName } from '../../../core/secret-places.ts';
+import { isSecretName } from '../../../core/secrets/secret-places.ts';
 import { parseManifest } from '../../manifests/rules/manifest-objects.ts';
-import { imageText, parseImageName } from '../../rules/image-name.ts';
+import { imageText, parseImageName } from '../../registries/rules/image-name.ts';
 
 /** An image that a Kubernetes object names. */
 export interface NamedImage {

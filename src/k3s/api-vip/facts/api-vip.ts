@@ -3,7 +3,7 @@ import { parseAddresses } from '../../../ansible/facts/host-network.ts';
 import { sh } from '../../../core/shell.ts';
 import { scaled } from '../../../core/timeout-factor.ts';
 import type { Fact } from '../../../engine/fact.ts';
-import { normalAddresses } from '../../rules/cidr.ts';
+import { normalAddresses } from '../../network/rules/cidr.ts';
 
 /**
  * The virtual IPs that a host currently holds. Another server may hold them a second later.

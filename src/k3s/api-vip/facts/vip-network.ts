@@ -2,7 +2,7 @@ import { linesOf } from '../../../ansible/facts/answer-lines.ts';
 import { sh } from '../../../core/shell.ts';
 import type { Fact } from '../../../engine/fact.ts';
 import { outerAddresses } from '../../facts/firewall.ts';
-import { normalAddresses } from '../../rules/cidr.ts';
+import { normalAddresses } from '../../network/rules/cidr.ts';
 
 /** A stable (not temporary) address of a host. */
 export interface NetworkAddress {

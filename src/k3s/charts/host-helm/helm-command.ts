@@ -10,7 +10,7 @@ import {
 } from '../../../ansible/steps/arguments.ts';
 import { run } from '../../../ansible/steps/run-action.ts';
 import { isDict } from '../../../core/dict.ts';
-import { jsonOf, reveal, Secret } from '../../../core/secret.ts';
+import { jsonOf, reveal, Secret } from '../../../core/secrets/secret.ts';
 import { lines, type ShellScript, sh } from '../../../core/shell.ts';
 import type { Run } from '../../../engine/action.ts';
 import { exportsOf } from '../../../engine/actions/action-script.ts';

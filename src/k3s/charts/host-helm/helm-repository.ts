@@ -1,5 +1,5 @@
 import { argumentsOf, choice, flag, secretText, text } from '../../../ansible/steps/arguments.ts';
-import { reveal } from '../../../core/secret.ts';
+import { reveal } from '../../../core/secrets/secret.ts';
 import { sh } from '../../../core/shell.ts';
 import { dangerSubject } from '../../../engine/danger.ts';
 import { ask } from '../../../engine/fact.ts';

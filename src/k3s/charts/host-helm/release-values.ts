@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { Type } from '@sinclair/typebox';
 import { dictionary, flag, type Given, list } from '../../../ansible/steps/arguments.ts';
 import { isDict } from '../../../core/dict.ts';
-import { jsonOf, reveal, type Secret, withSecretsRevealed } from '../../../core/secret.ts';
+import { jsonOf, reveal, type Secret, withSecretsRevealed } from '../../../core/secrets/secret.ts';
 import { tidyText } from '../../../core/user-text.ts';
 import { type Refuse, refuse } from '../../../engine/step.ts';
 import { mergedValues, type Values } from '../../inventory/charts/merged-values.ts';

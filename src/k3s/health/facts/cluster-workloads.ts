@@ -1,7 +1,7 @@
 import { commaParts } from '../../../core/words.ts';
 import type { ApiFact } from '../../../engine/fact.ts';
-import type { K3sNodeView } from '../../node/node.ts';
-import { k3sSetting } from '../../node/written-settings.ts';
+import type { K3sNodeView } from '../../node-view/node-view.ts';
+import { k3sSetting } from '../../node-view/written-settings.ts';
 import { type AbsentAddon, type AddonSetup, absentAddons, enabledAddons } from './absent-addons.ts';
 import { type CronJobState, listCronJobs } from './cron-jobs.ts';
 import { listWorkloadObjects, type WorkloadObject } from './workload-objects.ts';

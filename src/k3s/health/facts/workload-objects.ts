@@ -8,9 +8,9 @@ import {
 } from '../../../kubernetes/api-object.ts';
 import type { Api } from '../../../kubernetes/api-reader.ts';
 import type { Collection } from '../../../kubernetes/collection.ts';
+import { releasedAnnotation } from '../../drain/rules/released-pods.ts';
 import { awaitsCreation, isSlowToStart, lastEvents } from '../../facts/pod-events.ts';
 import type { PodStatus } from '../../facts/pod-trouble.ts';
-import { releasedAnnotation } from '../../node/released-pods.ts';
 import type { ObjectWithStatus } from '../../rules/object-readiness.ts';
 
 /** The parts of `spec` that are read, each with its default where the object has none. */

@@ -3,7 +3,7 @@ import { isSopsCiphertext } from '../../../ansible/inventory/sops-file.ts';
 import { readYaml } from '../../../ansible/jinja/yaml-read.ts';
 import { isDict, mapLeaves } from '../../../core/dict.ts';
 import type { PathKey } from '../../../core/object-path.ts';
-import { Secret, withSecretsRevealed } from '../../../core/secret.ts';
+import { Secret, withSecretsRevealed } from '../../../core/secrets/secret.ts';
 import { truthOf } from '../../../core/truth.ts';
 import type { Host } from '../../../engine/fleet.ts';
 import type { Chart } from './chart.ts';

@@ -1,4 +1,4 @@
-import type { Secret } from '../../../core/secret.ts';
+import type { Secret } from '../../../core/secrets/secret.ts';
 import type { WrittenNode } from '../written-node.ts';
 import type { Values } from './merged-values.ts';
 

@@ -3,7 +3,7 @@ import { secondsIn } from '../../../core/duration.ts';
 import type { FleetError } from '../../../core/errors.ts';
 import { meant } from '../../../core/nearest.ts';
 import { orElse } from '../../../core/or-else.ts';
-import { Secret } from '../../../core/secret.ts';
+import { Secret } from '../../../core/secrets/secret.ts';
 import type { Host } from '../../../engine/fleet.ts';
 import { entryProblem, firstErrors } from '../entry-problems.ts';
 import type { Chart, ChartAccess, ChartSource } from './chart.ts';

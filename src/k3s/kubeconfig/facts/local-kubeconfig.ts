@@ -2,7 +2,7 @@ import { access, constants, readFile, realpath, stat } from 'node:fs/promises';
 import { delimiter, dirname, join, resolve } from 'node:path';
 import { FleetError } from '../../../core/errors.ts';
 import { expandHome, homeFolder } from '../../../core/local-system.ts';
-import { Secret } from '../../../core/secret.ts';
+import { Secret } from '../../../core/secrets/secret.ts';
 import { whyFailed } from '../../../core/system-failure.ts';
 import { decodeWhole, NotText } from '../../../core/user-text.ts';
 import type { ControlFact } from '../../../engine/fact.ts';

@@ -1,4 +1,4 @@
-import type { Secret } from '../../../core/secret.ts';
+import type { Secret } from '../../../core/secrets/secret.ts';
 import { type ShellScript, sh } from '../../../core/shell.ts';
 import type { Fact } from '../../../engine/fact.ts';
 import { type FileAccess, fileAccessScript, parseFileAccess } from '../../facts/file-access.ts';

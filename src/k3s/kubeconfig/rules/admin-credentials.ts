@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import { orElse } from '../../../core/or-else.ts';
-import { Secret } from '../../../core/secret.ts';
+import { Secret } from '../../../core/secrets/secret.ts';
 import { daysUntil } from '../../facts/certificates.ts';
 import { authorityOf, credentialsIn, withUserFields } from './kubeconfig.ts';
 import { wholeKubeconfig } from './whole-kubeconfig.ts';

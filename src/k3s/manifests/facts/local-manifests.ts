@@ -7,7 +7,7 @@ import { withKnownCause } from '../../../ansible/jinja/yaml-finding.ts';
 import { type FleetError, usageError } from '../../../core/errors.ts';
 import { explainedError } from '../../../core/look-alikes.ts';
 import { type FileKind, readRegularFile, userFile } from '../../../core/readable.ts';
-import { reveal, Secret } from '../../../core/secret.ts';
+import { reveal, Secret } from '../../../core/secrets/secret.ts';
 import { SourceText } from '../../../core/source-text.ts';
 import { withoutComments } from '../../../core/user-text.ts';
 import type { ControlFact } from '../../../engine/fact.ts';

@@ -1,7 +1,7 @@
 import type { SyntaxFinding } from '../../../ansible/jinja/yaml-finding.ts';
 import { tooManyEntries } from '../../../ansible/jinja/yaml-limits.ts';
 import { asDict, isDict } from '../../../core/dict.ts';
-import { reveal, type Secret } from '../../../core/secret.ts';
+import { reveal, type Secret } from '../../../core/secrets/secret.ts';
 import { readGoYaml } from '../../rules/config-yaml.ts';
 
 /** An object in a manifest. Missing string fields are empty. */

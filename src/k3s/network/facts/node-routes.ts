@@ -1,7 +1,7 @@
 import { parseAddresses } from '../../../ansible/facts/host-network.ts';
 import { raw, type ShellScript, sh } from '../../../core/shell.ts';
 import { innerInterfaces, isInnerInterface, outerAddresses } from '../../facts/firewall.ts';
-import { normalNetwork } from '../../rules/network-needs.ts';
+import { normalNetwork } from '../rules/network-needs.ts';
 
 export interface NodeAddress {
   readonly interface: string;

@@ -1,6 +1,6 @@
 import { groupBy } from '../../../core/grouping.ts';
 import { nameList } from '../../../core/wording.ts';
-import { openingsOf } from '../../rules/network-needs.ts';
+import { openingsOf } from '../rules/network-needs.ts';
 import type { FlannelNode } from './facts/api-view.ts';
 import type { Connection } from './facts/connections.ts';
 import { keyOf, type Network, type Path, reverseOf, subnetOf } from './paths.ts';

@@ -1,4 +1,4 @@
-import { containsNetwork } from '../../rules/network-needs.ts';
+import { containsNetwork } from '../rules/network-needs.ts';
 import type { KubeletAnswer } from './facts/api-view.ts';
 import { podPort, type Sandbox } from './facts/attachment.ts';
 import type { Connection, Destination } from './facts/connections.ts';

@@ -1,8 +1,8 @@
-import { Secret } from '../../../core/secret.ts';
+import { Secret } from '../../../core/secrets/secret.ts';
 import { sh } from '../../../core/shell.ts';
 import type { Fact } from '../../../engine/fact.ts';
-import type { K3sNodeView } from '../node.ts';
-import { k3sSetting } from '../written-settings.ts';
+import type { K3sNodeView } from '../../node-view/node-view.ts';
+import { k3sSetting } from '../../node-view/written-settings.ts';
 
 const nowhere = '/nonexistent/fleet-token-file';
 

@@ -1,10 +1,22 @@
-import { MASK } from '../../../core/secret-places.ts';
+import { MASK } from '../../../core/secrets/secret-places.ts';
 import { dangerSubject, type KnownDanger } from '../../../engine/danger.ts';
 import { type ImpactCheck, impactCheck } from '../../../engine/impact.ts';
 import type { HostView } from '../../../engine/step.ts';
 import type { Installation } from '../../facts/installation.ts';
 import { configPartsFolder } from '../../facts/kept.ts';
 import { isWritten } from '../../facts/written-files.ts';
+import { writtenNetwork } from '../../network/addresses.ts';
+import { agentJoinUrl } from '../../network/join-url.ts';
+import {
+  askConfigFiles,
+  type ConfigFiles,
+  desiredSettings,
+  installedSettings,
+} from '../../node-view/host-settings.ts';
+import { k3sNode } from '../../node-view/node.ts';
+import type { K3sNodeView } from '../../node-view/node-view.ts';
+import { askInstallation } from '../../node-view/queries.ts';
+import { replacedComponents, writtenSettings } from '../../node-view/written-settings.ts';
 import { configOf } from '../../rules/config-text.ts';
 import {
   effectiveSetting,
@@ -16,14 +28,8 @@ import {
 } from '../../rules/effective-setting.ts';
 import { configPath, fleetConfigPath, nodeNamePath } from '../../rules/paths.ts';
 import { switches } from '../../rules/read-flags.ts';
-import { writtenNetwork } from '../addresses.ts';
-import { askConfigFiles, type ConfigFiles, desiredSettings, installedSettings } from '../host-settings.ts';
 import { hasUnmanagedUnit, unmanagedVariables } from '../install-environment.ts';
-import { agentJoinUrl } from '../join-url.ts';
-import { type K3sNodeView, k3sNode } from '../node.ts';
-import { askInstallation } from '../queries.ts';
 import { isSecretVariable } from '../shown-settings.ts';
-import { replacedComponents, writtenSettings } from '../written-settings.ts';
 import { configItems, flagItems, isSecretItem, type SettingItem, valuesOf } from './setting-items.ts';
 
 export interface InstalledFiles extends ConfigFiles {

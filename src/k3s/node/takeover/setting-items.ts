@@ -1,11 +1,11 @@
-import { secretSpans } from '../../../core/secret-places.ts';
+import { secretSpans } from '../../../core/secrets/secret-places.ts';
 import { commaParts } from '../../../core/words.ts';
 import type { HostView } from '../../../engine/step.ts';
+import { k3sNode } from '../../node-view/node.ts';
 import { secretKeys } from '../../rules/config-text.ts';
 import { textOf } from '../../rules/config-yaml.ts';
 import { isList, switchValue } from '../../rules/effective-setting.ts';
 import { longName, readFlags, switches } from '../../rules/read-flags.ts';
-import { k3sNode } from '../node.ts';
 import { overlaps } from '../service-diff.ts';
 import { secretsOfVariables } from '../shown-settings.ts';
 

@@ -5,9 +5,10 @@ import { scaled } from '../../../core/timeout-factor.ts';
 import type { OpenConnection } from '../../../engine/hosts/sessions.ts';
 import { proxyFor } from '../../../engine/http/proxy.ts';
 import { firstNodeOf } from '../../inventory/cluster.ts';
-import { addressOf, httpsUrl, listenPortOf, serverAt, virtualAddresses } from '../../node/api-address.ts';
-import { clientUrl, type K3sNodeView } from '../../node/node.ts';
-import { normalAddresses } from '../../rules/cidr.ts';
+import { addressOf, serverAt, virtualAddresses } from '../../inventory/server-addresses.ts';
+import { clientUrl, httpsUrl, listenPortOf } from '../../network/api-address.ts';
+import { normalAddresses } from '../../network/rules/cidr.ts';
+import type { K3sNodeView } from '../../node-view/node-view.ts';
 import { lookupS } from './reach.ts';
 import { connectionError, hostAndPort } from './sources.ts';
 

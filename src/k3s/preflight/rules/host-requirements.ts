@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import { posix } from 'node:path';
 import { commaParts } from '../../../core/words.ts';
-import { normalAddresses } from '../../rules/cidr.ts';
+import { normalAddresses } from '../../network/rules/cidr.ts';
 import { componentFlags } from '../../rules/component-settings.ts';
 import { configOf } from '../../rules/config-text.ts';
 import { effectiveSetting, type SettingSources } from '../../rules/effective-setting.ts';

@@ -2,7 +2,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { FleetError, usageError } from '../../../core/errors.ts';
-import { Secret } from '../../../core/secret.ts';
+import { Secret } from '../../../core/secrets/secret.ts';
 import type { ControlFact } from '../../../engine/fact.ts';
 import { plainTextOf } from '../../rules/local-text.ts';
 import type { CaDefect } from '../error-codes.ts';

@@ -1,4 +1,4 @@
-import { Secret } from '../../../core/secret.ts';
+import { Secret } from '../../../core/secrets/secret.ts';
 import type { ApiFact } from '../../../engine/fact.ts';
 import { apiPath, type StringMap } from '../../../kubernetes/api-object.ts';
 

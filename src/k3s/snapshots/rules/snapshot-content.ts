@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import type { Secret } from '../../../core/secret.ts';
+import type { Secret } from '../../../core/secrets/secret.ts';
 import { etcdMinorOf } from '../../rules/etcd-path.ts';
 import { passwordOf } from '../../rules/membership.ts';
 import { compareVersions, type K3sVersion, parseVersion } from '../../rules/version.ts';

@@ -1,4 +1,4 @@
-import { templateHashLabel } from '../../node/released-pods.ts';
+import { templateHashLabel } from '../../drain/rules/released-pods.ts';
 import { type LabelSelector, selects } from '../../rules/selectors.ts';
 import type { ListedPod } from './listed-pod.ts';
 import { labelsInSet, type PodIndex } from './pod-index.ts';

@@ -6,8 +6,8 @@ import {
   secondsOf,
 } from '../../../kubernetes/api-object.ts';
 import type { Collection } from '../../../kubernetes/collection.ts';
+import { releasedAnnotation, templateHashLabel } from '../../drain/rules/released-pods.ts';
 import type { PodObject, PodStatus } from '../../facts/pod-trouble.ts';
-import { releasedAnnotation, templateHashLabel } from '../../node/released-pods.ts';
 import type { NodeSelectorTerm } from '../../rules/selectors.ts';
 import type { Pod } from '../workload-state.ts';
 import { testPodLabel } from './test-pod.ts';

@@ -1,5 +1,5 @@
 import type { StringMap } from '../../../kubernetes/api-object.ts';
-import { templateHashLabel } from '../../node/released-pods.ts';
+import { templateHashLabel } from '../../drain/rules/released-pods.ts';
 import type { LabelSelector } from '../../rules/selectors.ts';
 import type { ListedPod } from './listed-pod.ts';
 

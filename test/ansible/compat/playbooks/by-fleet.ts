@@ -6,7 +6,7 @@ import { loadFleet } from '../../../../src/ansible/inventory/load-fleet.ts';
 import { compilePlaybook } from '../../../../src/ansible/playbook/compile.ts';
 import { readArguments } from '../../../../src/ansible/steps/read-arguments.ts';
 import { FleetError, FleetErrors } from '../../../../src/core/errors.ts';
-import { Redactor } from '../../../../src/core/secret.ts';
+import { Redactor } from '../../../../src/core/secrets/secret.ts';
 import type { EventOf, StampedEvent } from '../../../../src/engine/event.ts';
 import { accessTo } from '../../../../src/engine/hosts/access.ts';
 import { connectionSettingsOf } from '../../../../src/engine/hosts/connection-settings.ts';

@@ -2,7 +2,7 @@ import { loadFleet } from '../../../../src/ansible/inventory/load-fleet.ts';
 import { compilePlaybook } from '../../../../src/ansible/playbook/compile.ts';
 import { readArguments } from '../../../../src/ansible/steps/read-arguments.ts';
 import { asFleetErrors } from '../../../../src/core/errors.ts';
-import { Redactor } from '../../../../src/core/secret.ts';
+import { Redactor } from '../../../../src/core/secrets/secret.ts';
 import { raw } from '../../../../src/core/shell.ts';
 import type { StampedEvent } from '../../../../src/engine/event.ts';
 import type { Fact } from '../../../../src/engine/fact.ts';

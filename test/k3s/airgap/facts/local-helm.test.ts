@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { Secret } from '../../../../src/core/secret.ts';
+import { Secret } from '../../../../src/core/secrets/secret.ts';
 import { localHelm } from '../../../../src/k3s/airgap/facts/local-helm.ts';
 import { renderedChart } from '../../../../src/k3s/airgap/facts/rendered-chart.ts';
 import { tarOfAll } from '../../../fleet/image-archives.ts';

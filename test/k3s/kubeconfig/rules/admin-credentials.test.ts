@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
-import { Secret } from '../../../../src/core/secret.ts';
+import { Secret } from '../../../../src/core/secrets/secret.ts';
 import {
   freshestKubeconfig,
   withRenewedAdmin,

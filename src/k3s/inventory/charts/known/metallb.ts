@@ -1,6 +1,6 @@
 import { parseNetwork } from '../../../../core/ip.ts';
 import type { PathKey } from '../../../../core/object-path.ts';
-import { Secret } from '../../../../core/secret.ts';
+import { Secret } from '../../../../core/secrets/secret.ts';
 import type { ChartEntry, KnownChart } from '../chart-entry.ts';
 import { readAll, readEach } from '../invalid-charts.ts';
 import { addressRange, rangeText } from './address-range.ts';

@@ -1,5 +1,5 @@
 import { asDict } from '../../../../core/dict.ts';
-import { Secret } from '../../../../core/secret.ts';
+import { Secret } from '../../../../core/secrets/secret.ts';
 import type { ChartCluster } from '../chart.ts';
 import type { KnownChart } from '../chart-entry.ts';
 import type { Values } from '../merged-values.ts';

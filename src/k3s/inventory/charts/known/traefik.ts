@@ -1,5 +1,5 @@
 import { stringify } from 'yaml';
-import { Secret, secretsIn, withSecretsAs, withSecretsRevealed } from '../../../../core/secret.ts';
+import { Secret, secretsIn, withSecretsAs, withSecretsRevealed } from '../../../../core/secrets/secret.ts';
 import type { Host } from '../../../../engine/fleet.ts';
 import { defaultOf } from '../../variables.ts';
 import type { ChartEntry, KnownChart } from '../chart-entry.ts';
