@@ -58,10 +58,20 @@ export function listenPortFrom(settings: NodeSettings, cluster: Cluster): number
   return endpoint === undefined || serverAt(endpoint, cluster) !== undefined ? apiPort : undefined;
 }
 
-export function serverAt(address: string, { servers }: Cluster): Host | undefined {
+/**
+ * The server that an address such as `api_endpoint` names.
+ * @param observed the addresses that a server's host has reported, where they are known
+ */
+export function serverAt(
+  address: string,
+  { servers }: Cluster,
+  observed: (server: string) => readonly string[] = () => [],
+): Host | undefined {
   const desired = address.toLowerCase();
   return servers.find((host) =>
-    [host.name, addressOf(host), ...nodeIpsOf(host)].some((one) => one.toLowerCase() === desired),
+    [host.name, addressOf(host), ...nodeIpsOf(host), ...observed(host.name)].some(
+      (one) => one.toLowerCase() === desired,
+    ),
   );
 }
 

@@ -1,6 +1,6 @@
 import type { HostView } from '../../engine/step.ts';
 import { inputOf } from '../inventory/operation-inputs.ts';
-import { balancedEndpoint, virtualAddresses } from '../inventory/server-addresses.ts';
+import { balancedEndpoint, serverAt, virtualAddresses } from '../inventory/server-addresses.ts';
 import type { K3sNodeView } from '../node-view/node-view.ts';
 import { k3sSetting } from '../node-view/written-settings.ts';
 import { nodeIn } from './addresses.ts';
@@ -25,7 +25,10 @@ export function joinEndpoint(
   if (endpoint === undefined) return { address: servers[0]?.join ?? '127.0.0.1', server: servers[0] };
   // Behind a loopback address is a load balancer on each node, or a mistake.
   if (isLoopback(endpoint)) return { address: endpoint, server: undefined };
-  const server = servers.find((one) => one.name === endpoint || knownAddresses(one).includes(endpoint));
+  const named = serverAt(endpoint, node.cluster, (name) =>
+    servers.filter((one) => one.name === name).flatMap(knownAddresses),
+  );
+  const server = servers.find(({ name }) => name === named?.name);
   return { address: server?.ssh === endpoint ? server.join : endpoint, server };
 }
 
@@ -57,10 +60,9 @@ export function serverJoinUrl(
 ): string {
   const chosen = inputOf(host, 'join_through');
   if (chosen !== undefined && chosen !== host.name) return serverUrl(node, network, chosen);
-  const endpoint = balancedEndpoint(node.settings, node.cluster);
-  return endpoint === undefined || network.servers.some((one) => knownAddresses(one).includes(endpoint))
-    ? serverUrl(node, network, through)
-    : joinEndpointUrl(node, network);
+  return joinEndpoint(node, network).server === undefined
+    ? joinEndpointUrl(node, network)
+    : serverUrl(node, network, through);
 }
 
 /**
