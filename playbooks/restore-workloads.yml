@@ -24,11 +24,8 @@
   steps:
     - name: Wait for the workloads
       k3s_rollback_workloads:
-        nodes: "{{ lookup('input', 'restore_plan').version.nodesWithoutPods }}"
-        accept: "{{ lookup('input', 'restore_plan').version.acceptsUnavailable }}"
       run_once: true
     - name: Remove the baseline of the workloads
-      when: lookup('input', 'restore_plan').version.started is defined
       k3s_rollback_baseline:
         ended: true
 

@@ -45,6 +45,7 @@ import * as k3sPlanner from '../k3s/planner/error-codes.ts';
 import * as k3sPreflight from '../k3s/preflight/error-codes.ts';
 import * as k3sRecovery from '../k3s/recovery/error-codes.ts';
 import * as k3sRemoval from '../k3s/removal/error-codes.ts';
+import * as k3sRestore from '../k3s/restore/error-codes.ts';
 import * as k3sRollback from '../k3s/rollback/error-codes.ts';
 import * as k3sRotation from '../k3s/rotation/error-codes.ts';
 import * as k3sRules from '../k3s/rules/error-codes.ts';
@@ -115,6 +116,7 @@ const features = [
   k3sRotation,
   k3sRules,
   k3sSnapshots,
+  k3sRestore,
   k3sRollback,
   k3sRecovery,
   k3sStatus,

@@ -1,3 +1,6 @@
+import type { DeclaredProblem } from '../core/declare-error.ts';
+import type { Variables } from './fleet.ts';
+
 /** What built-in steps declare for the code around them, which never knows a step by its name. */
 
 /** How playbooks treat a step besides running it. Most of this is the behaviour of Ansible's modules. */
@@ -31,6 +34,8 @@ export interface ModuleTraits {
     /** Although it is skipped, it registers `rc` and empty output. */
     readonly registersOutput?: true;
   };
+  /** Why a playbook that begins with these variables must not contain it. No other error of that playbook is reported. */
+  readonly refusal?: (vars: Variables) => DeclaredProblem | undefined;
   /** It runs a command of the user, which a plan shows in full. */
   readonly runsCommand?: true;
   /** It is newer than custom steps, so a user's step of the same name must keep working and takes its place. */
@@ -71,8 +76,6 @@ export interface K3sTraits {
   readonly prepares?: true;
   /** The part of the inventory that it applies. */
   readonly applies?: (typeof inventoryParts)[number];
-  /** The operation that it opens. A user's playbook with this step counts as that operation. */
-  readonly opens?: 'restore' | 'rollback';
   /** Users may write it in their own playbooks, so the reference has a page for it. */
   readonly isDocumented?: true;
 }

@@ -89,9 +89,7 @@ describe('three servers and an agent', () => {
     expect(unsure.stderr).toContain('nothing was changed');
 
     const running = lab.cli.start([...restore, '--output', 'json']);
-    await running.until(
-      (event) => event.kind === 'task-started' && event.task === 'Restore etcd from the snapshot',
-    );
+    await running.until((event) => event.kind === 'task-started' && event.task === 'Reset etcd');
     running.kill('SIGKILL');
     await running.ended;
 

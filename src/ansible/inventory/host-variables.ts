@@ -9,6 +9,7 @@ import { WholeFloat, withFloats } from '../../core/whole-float.ts';
 import { withBigintsAsStrings } from '../../core/whole-number.ts';
 import {
   ChangingValue,
+  ONLY_FROM_OPERATION,
   OPERATION_INPUTS,
   type Rendering,
   type Variables,
@@ -224,10 +225,10 @@ export class HostVariables implements Variables {
 
   #input(name: string): unknown {
     const byDefault = this.shared.defaultOf?.(name);
-    const isDerived = typeof byDefault === 'function';
+    const isReserved = byDefault === ONLY_FROM_OPERATION;
     if (lastOf(this.overlays, OPERATION_INPUTS) !== undefined)
-      return (this.#value(OPERATION_INPUTS) as Dict)[name] ?? (isDerived ? undefined : byDefault);
-    if (isDerived) return this.#template(byDefault(this));
+      return (this.#value(OPERATION_INPUTS) as Dict)[name] ?? (isReserved ? undefined : byDefault);
+    if (isReserved) return undefined;
     if (!this.extra.has(name) && lastOf(this.overlays, name) === undefined) return byDefault;
     const value = this.#value(name);
     // `-e name=false` gives a string.

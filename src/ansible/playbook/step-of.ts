@@ -1,5 +1,6 @@
 import { Type } from '@sinclair/typebox';
 import type { Place } from '../../core/errors.ts';
+import { usageError } from '../../core/errors.ts';
 import { nearest } from '../../core/nearest.ts';
 import { joinedDicts } from '../../core/whole-float.ts';
 import { type AnyStep, defineStep, refuse } from '../../engine/step.ts';
@@ -211,6 +212,8 @@ function resolved(
   const directive = isDirective(context, name) ? directiveNamed(name) : undefined;
   const step =
     directive === undefined ? (findStep(context.compilation.steps, name) ?? missingStep) : undefined;
+  const refusal = step?.module?.refusal?.(context.scope);
+  if (refusal !== undefined) throw usageError({ ...refusal, where: entry.keyPlace });
   const extra = entryOf(node, 'args')?.node;
   const own = argumentsOf(context, step, directive, name, argument);
   if (own === undefined) return undefined;

@@ -90,6 +90,7 @@ export { k3sSelinuxLabelsStep } from '../node/selinux-labels.ts';
 export { k3sStaleNodeStep } from '../node/stale-node.ts';
 export { k3sQuorumStep } from '../node/start-stopped-members.ts';
 export { k3sStartupFilesStep } from '../node/startup-files.ts';
+export { k3sTokenHeldStep } from '../node/token-held.ts';
 export { k3sVolumesUnmountedStep } from '../node/volumes-unmounted.ts';
 export { k3sDatastoreStep } from '../preflight/datastore.ts';
 export { k3sFixedSettingsStep } from '../preflight/fixed-settings.ts';
@@ -98,9 +99,6 @@ export { k3sReleaseStep } from '../preflight/release.ts';
 export { k3sRemovedApisStep } from '../preflight/removed-apis.ts';
 export { k3sUpgradableStep } from '../preflight/upgradable.ts';
 export { k3sUpgradePathStep } from '../preflight/upgrade-path.ts';
-export { k3sRecoveryBeginStep } from '../recovery/recovery-begin.ts';
-export { k3sRecoveryMembersStep } from '../recovery/recovery-members.ts';
-export { k3sRecoveryStartedStep } from '../recovery/recovery-started.ts';
 export { k3sRegistriesStep } from '../registries/registries.ts';
 export { k3sAbsentStep } from '../removal/absent.ts';
 export { k3sClaimsAbsentStep } from '../removal/claims-absent.ts';
@@ -115,13 +113,15 @@ export { k3sRestoreAsideStep } from '../restore/restore-aside.ts';
 export { k3sRestoreBackStep } from '../restore/restore-back.ts';
 export { k3sRestoreBeginStep } from '../restore/restore-begin.ts';
 export { k3sRestoreEndStep, k3sRestoreOverStep } from '../restore/restore-end.ts';
+export { k3sRestoreMembersStep } from '../restore/restore-members.ts';
 export { k3sRestorePendingStep } from '../restore/restore-pending.ts';
 export { k3sRestoreResetStep } from '../restore/restore-reset.ts';
+export { k3sRestoreSavedStep, k3sRestoreUndoStep } from '../restore/restore-snapshots.ts';
 export { k3sRestoreSqliteStep, k3sRestoreUnpackedStep } from '../restore/restore-sqlite.ts';
 export { k3sRestoreStartedStep } from '../restore/restore-started.ts';
 export { k3sRestoreStoppedStep } from '../restore/restore-stopped.ts';
+export { k3sRestoreTokenNotedStep, k3sRestoreTokenStep } from '../restore/restore-tokens.ts';
 export { k3sRollbackRecordStep } from '../rollback/record.ts';
-export { k3sRollbackStoppedStep } from '../rollback/stop-node.ts';
 export { k3sRollbackFilesStep } from '../rollback/version-files.ts';
 export { k3sRollbackBaselineStep, k3sRollbackWorkloadsStep } from '../rollback/workloads.ts';
 export { k3sAuthoritiesStep } from '../rotation/authorities.ts';
@@ -134,17 +134,13 @@ export {
   k3sEncryptionKeysStep,
 } from '../rotation/encryption-keys.ts';
 export { k3sEncryptionRotatableStep } from '../rotation/encryption-rotatable.ts';
-export { k3sTokenHeldStep } from '../rotation/token-held.ts';
 export { k3sTokenMovableStep } from '../rotation/token-movable.ts';
-export {
-  k3sTokenNotedStep,
-  k3sTokenRotationEndStep,
-  k3sTokenRotationStep,
-} from '../rotation/token-rotation.ts';
+export { k3sTokenRotationEndStep, k3sTokenRotationStep } from '../rotation/token-rotation.ts';
 export { k3sSavedBeforeStep } from '../snapshots/before-upgrade.ts';
 export { k3sSnapshotStep } from '../snapshots/snapshot.ts';
 export { k3sSnapshotAbsentStep } from '../snapshots/snapshot-absent.ts';
 export { k3sSnapshotScheduleStep } from '../snapshots/snapshot-schedule.ts';
+export { k3sTokenNotedStep } from '../snapshots/token-noted.ts';
 export { k3sNodeCheckStep } from '../upgrade/check-node.ts';
 export { k3sFailedStep } from '../upgrade/failed.ts';
 export { k3sKeepStep } from '../upgrade/keep.ts';

@@ -1,12 +1,9 @@
-import { isDict } from '../../core/dict.ts';
-import { Secret } from '../../core/secrets/secret.ts';
-import type { Host, Variables } from '../../engine/fleet.ts';
+import { type Host, ONLY_FROM_OPERATION } from '../../engine/fleet.ts';
 
 /** The types of inputs. With `fleet play` a value comes from `-e` or a playbook, where a word may stand for a list and a number for a text. */
 
 interface Input<Value> {
-  /** A function derives the input from other variables. */
-  readonly default: Value | ((vars: Variables) => Value);
+  readonly default: Value | typeof ONLY_FROM_OPERATION;
   readonly read: (given: unknown) => Value;
   /** The flag of the command that sets it. */
   readonly flag?: string;
@@ -23,21 +20,11 @@ export const yesOrNo = (flag?: string): Input<boolean> => ({ default: false, rea
 export const listOf = (): Input<readonly string[]> => ({ default: [], read: texts });
 export const optional = (flag?: string): Input<string | undefined> => ifSet(String, flag);
 export const optionalList = (): Input<readonly string[] | undefined> => ifSet(texts);
-export const optionalSecret = (): Input<Secret | undefined> =>
-  ifSet((given) => (given instanceof Secret ? given : new Secret(String(given))));
 
-/** A mapping that fleet has made, and whose fields are not checked. */
-export const optionalMapping = <Value>(): Input<Value | undefined> =>
-  ifSet((given) => (isDict(given) ? (given as Value) : undefined));
-export const listOfMappings = <Item>(): Input<readonly Item[]> => ({
-  default: [],
-  read: (given) => [given].flat().filter(isDict) as Item[],
-});
-
-/** No variable can set it, so its value comes from an operation or from `derive`. */
-export const derived = <Value>(derive: (vars: Variables) => Value | undefined): Input<Value | undefined> => ({
-  ...optionalMapping<Value>(),
-  default: derive,
+/** No variable can set it. */
+export const fromOperation = <Value>(): Input<Value | undefined> => ({
+  default: ONLY_FROM_OPERATION,
+  read: (given) => given as Value | undefined,
 });
 
 export type InputValues<Table> = {

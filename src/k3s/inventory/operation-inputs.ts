@@ -1,8 +1,7 @@
 import type { Host } from '../../engine/fleet.ts';
-import type { RecoveryDecision } from '../restore/rules/recovery-decision.ts';
-import { earlierInputs, planFromEarlierInputs } from './earlier-inputs.ts';
+import type { RestorePlan } from '../restore/rules/restore-plan.ts';
 import {
-  derived,
+  fromOperation,
   type InputValues,
   inputReader,
   listOf,
@@ -13,10 +12,9 @@ import {
 
 /**
  * The decisions that operations hand to their playbooks, which read them with `lookup('input', NAME)`. An inventory cannot set them.
- * Users pass these names to `fleet play` with `-e`, so none may be renamed.
  */
 
-const currentInputs = {
+export const operationInputs = {
   prune_nodes: yesOrNo('fleet up --prune'),
   allow_removed_apis: yesOrNo('fleet up --allow-removed-apis'),
   /** The run is applied without a plan that somebody has approved. */
@@ -60,7 +58,7 @@ const currentInputs = {
   rotate_ca_path: optional('fleet rotate ca --path'),
 
   /** What a restore, a recovery or a rollback has decided. */
-  restore_plan: derived(planFromEarlierInputs),
+  restore_plan: fromOperation<RestorePlan>(),
   /** The server through which other servers join, because `api_endpoint` may lead to a lost one. */
   join_through: optional(),
   /** Nodes may still have addresses that their hosts have lost. */
@@ -69,9 +67,7 @@ const currentInputs = {
   former_addresses: listOf(),
 };
 
-export type OperationInputs = Partial<InputValues<typeof currentInputs>>;
-
-export const operationInputs = { ...currentInputs, ...earlierInputs };
+export type OperationInputs = Partial<InputValues<typeof operationInputs>>;
 
 export type InputName = keyof typeof operationInputs;
 
@@ -80,15 +76,9 @@ export function isInputName(name: string): name is InputName {
 }
 
 /** What `lookup('input', name)` gives, for steps. */
-export const inputOf = inputReader(currentInputs);
+export const inputOf = inputReader(operationInputs);
 
 /** Whether the run replaces the data of the cluster, so that the version, the token and the add-ons of the present data bind nothing. */
 export function replacesData(host: Pick<Host, 'vars'>): boolean {
   return inputOf(host, 'restore_plan') !== undefined;
-}
-
-/** Set if the source of the plan is the database of a server. */
-export function decisionOf(host: Pick<Host, 'vars'>): RecoveryDecision | undefined {
-  const source = inputOf(host, 'restore_plan')?.source;
-  return source !== undefined && 'decision' in source ? source.decision : undefined;
 }

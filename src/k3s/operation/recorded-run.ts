@@ -14,8 +14,6 @@ import type { PlaybookOptions, PlaybookRun } from './playbook-run.ts';
 
 /** The command of each bundled playbook with another name. */
 const commands: Readonly<Record<string, string>> = {
-  restore: 'snapshot restore',
-  'restore-back': 'snapshot restore',
   'rotate-ca': 'rotate ca',
   'rotate-certs': 'rotate certs',
   'rotate-encryption-keys': 'rotate encryption-keys',
@@ -28,12 +26,8 @@ const activities: Readonly<Record<string, Activity>> = {
   upgrade: 'up',
   start: 'start',
   stop: 'stop',
-  recover: 'recover',
   remove: 'remove',
   reset: 'reset',
-  restore: 'restore',
-  'restore-back': 'back',
-  rollback: 'rollback',
   'rotate-ca': 'rotate ca',
   'rotate-encryption-keys': 'rotate encryption-keys',
   'rotate-token': 'rotate token',
@@ -63,14 +57,17 @@ export function recordedRun(
   context: OperationContext,
 ): PlaybookRun {
   const { servers } = wholeCluster(loaded.fleet, loaded.cluster());
-  const activity = playbook.activity ?? activityOf(run, playbook);
+  const activity = playbook.activity ?? activityOf(playbook);
   return {
     ...run,
     // The locks on all servers allow one run at a time per cluster, even with --limit.
     leaders: servers.map(({ name }) => name),
     recorder: new HistoryRecorder({
       hosts: historyHosts(loaded).map(({ name }) => name),
-      command: commands[playbook.bundled ?? ''] ?? run.command,
+      command:
+        activity === 'restore' || activity === 'back'
+          ? 'snapshot restore'
+          : (commands[playbook.bundled ?? ''] ?? run.command),
       keeper: new RecordKeeper({
         facts: new Map(servers.map((host) => [host.name, serverIdentity(nodeViewOf(loaded, host).settings)])),
         activity,
@@ -84,27 +81,22 @@ export function recordedRun(
   };
 }
 
-function activityOf({ plays }: PlaybookRun, { bundled }: Playbook): Activity {
-  if (bundled !== undefined) return activities[bundled] ?? 'restart';
-  const opened = plays
-    .filter(({ hosts }) => hosts.length > 0)
-    .flatMap(stepsOf)
-    .map(({ k3s }) => k3s?.opens);
-  return (['rollback', 'restore'] as const).find((operation) => opened.includes(operation)) ?? 'up';
+function activityOf({ bundled }: Playbook): Activity {
+  return bundled === undefined ? 'up' : (activities[bundled] ?? 'restart');
 }
 
 function whatIsApplied(
   run: PlaybookRun,
   loaded: LoadedCluster,
-  { bundled }: Playbook,
+  { bundled, activity }: Playbook,
   { allowOlderCommit, refuseOlderCommit, tags = [], skipTags = [], startAt }: PlaybookOptions,
 ): RecorderOptions['applies'] {
   const isSite = bundled === 'site' || bundled === 'upgrade';
   // Going back shares the phases of a restore, but gives no node a file of the inventory.
-  if (!isSite && (bundled === 'restore-back' || !appliesInventory(run))) return undefined;
+  if (!isSite && (activity === 'back' || !appliesInventory(run))) return undefined;
   const cluster = loaded.cluster();
   // A restore goes back on purpose. It cannot wait, and is confirmed with the name of the cluster.
-  const isAllowed = allowOlderCommit === true || bundled === 'restore';
+  const isAllowed = allowOlderCommit === true || activity === 'restore';
   const hasAllTasks =
     tags.length === 0 &&
     skipTags.every((tag) => tag === 'kubeconfig') &&

@@ -3,13 +3,13 @@ import { listed } from '../../core/words.ts';
 import { admission, conditionsOf } from '../history/operation-table.ts';
 import { withChosenSide } from '../planner/cluster-identity.ts';
 import { etcdFull } from '../planner/error-codes.ts';
+import { noIntactData } from '../restore/error-codes.ts';
 import type { DataPlan, GoneMachine } from '../restore/rules/recovery-decision.ts';
 import { twoClusters } from '../rules/error-codes.ts';
 import { memberFaults, type RecoverRequest } from '../rules/recovery-advice.ts';
 import {
   fullEtcdNeedsReset,
   goneMembersVote,
-  noIntactData,
   noQuorumYet,
   rejoinNeeded,
   removalNeeded,

@@ -1,10 +1,17 @@
 import { declareError } from '../../core/declare-error.ts';
-import { formatBytes, nameList } from '../../core/wording.ts';
+import { nameList } from '../../core/wording.ts';
 import { listed } from '../../core/words.ts';
-import { clusterDataLost, etcdFull, noServerReady, quorumLost } from '../planner/error-codes.ts';
+import { etcdFull, noServerReady, quorumLost } from '../planner/error-codes.ts';
+import { goneHostReachable, serversUnreachable } from '../restore/error-codes.ts';
 import { type EtcdSpace, higherQuota } from '../rules/etcd-quota.ts';
-import { type RecoverRequest, recoverCall, recoverCommand } from '../rules/recovery-advice.ts';
-import { goneHostReachable, serversUnreachable } from '../snapshots/error-codes.ts';
+import {
+  faultsText,
+  ifLost,
+  type NeededRecovery,
+  type RecoverRequest,
+  recoverCall,
+  recoverCommand,
+} from '../rules/recovery-advice.ts';
 
 type Names = readonly string[];
 
@@ -14,22 +21,6 @@ function advising<Details>(fix: (details: Details, recover: typeof recoverComman
     fix: (details: Details): string => fix(details, recoverCommand),
     library: { fix: (details: Details): string => fix(details, recoverCall) },
   };
-}
-
-function ifLost(gone: Names, command: string): string {
-  return `Bring ${listed(gone)} back, or correct the inventory. Only for machines that are off and lost for good: ${command}.`;
-}
-
-interface NeededRecovery {
-  readonly gone: Names;
-  readonly faults: readonly { readonly host: string; readonly reason: string }[];
-}
-
-function faultsText({ gone, faults }: NeededRecovery): string {
-  return [
-    ...gone.map((host) => `${host} does not answer`),
-    ...faults.map(({ host, reason }) => `${host}: ${reason}`),
-  ].join('; ');
 }
 
 const recoveryAdvice = advising(({ gone }: NeededRecovery, recover) =>
@@ -78,36 +69,6 @@ export const noQuorumYet = noServerReady.variant({
     `${listed(servers)} run with their data, and no API server is ready`,
   fix: 'Run `fleet up`, which waits for k3s, and says why it fails. The servers must reach each other on port 2380.',
   example: { servers: ['server1', 'server2'] },
-});
-
-interface NoIntactData extends NeededRecovery {
-  /** A server whose data is older, but can be read. */
-  readonly older: string | undefined;
-}
-
-function restoreAdvice(
-  { gone, older }: NoIntactData,
-  restore: string,
-  recover: typeof recoverCommand,
-): string {
-  const fallback =
-    older === undefined
-      ? ''
-      : ` Or continue with the older data of ${older}: ${recover({ gone, from: older })}.`;
-  return `${gone.length === 0 ? `Choose a snapshot in fleet snapshot ls: ${restore}.` : ifLost(gone, restore)}${fallback}`;
-}
-
-export const noIntactData = clusterDataLost.variant({
-  message: (lost: NoIntactData) =>
-    `no reachable server has the present data of the cluster: ${faultsText(lost)}`,
-  fix: (lost) =>
-    restoreAdvice(
-      lost,
-      `\`fleet snapshot restore NAME${lost.gone.map((host) => ` --gone ${host}`).join('')}\``,
-      recoverCommand,
-    ),
-  library: { fix: (lost) => restoreAdvice(lost, 'call restoreSnapshot', recoverCall) },
-  example: { gone: [], faults: [{ host: 'server1', reason: 'its etcd data is damaged' }], older: undefined },
 });
 
 interface Candidates {
@@ -167,16 +128,6 @@ export const goneHostsAnswer = goneHostReachable.variant({
   example: { hosts: ['server2'], gone: ['server1'] },
 });
 
-const partitionFix =
-  'Repair the network or the login, or switch the machine off. If another machine has its address now, take the lost one out of the inventory, and run the same command.';
-
-export const goneMachineAnswers = goneHostReachable.variant({
-  message: ({ machine, witness, place }: { machine: string; witness: string; place: string }) =>
-    `${witness} still reaches ${machine} at ${place}, so it is not gone`,
-  fix: partitionFix,
-  example: { machine: 'server1', witness: 'node1', place: '192.0.2.11:2380' },
-});
-
 export const goneMembersVote = goneHostReachable.variant({
   message: ({ gone }: { gone: Names }) =>
     `etcd has a quorum, which it could not have without one of ${listed(gone)}`,
@@ -206,23 +157,6 @@ export const lostAddressInSetting = declareError('ADDRESS_LOST', {
     `${setting} of ${host} has ${address}, which no server has any more`,
   fix: 'Correct or remove that setting in the inventory, and run the same command again.',
   example: { host: 'server1', setting: 'node-ip', address: '192.0.2.11' },
-});
-
-export const noRoomForCopy = declareError('RECOVERY_NO_ROOM', {
-  explanation:
-    'A recovery resets a copy of the database, and ends with a snapshot. Its source has no room for them.',
-  message: ({
-    directory,
-    neededBytes,
-    freeBytes,
-  }: {
-    directory: string;
-    neededBytes: number;
-    freeBytes: number;
-  }) =>
-    `a copy of the database and a snapshot need ${formatBytes(neededBytes)} in ${directory}, which has ${formatBytes(freeBytes)} free`,
-  fix: 'Free space on that disk, but keep server/db. Then run the same command again.',
-  example: { directory: '/var/lib/rancher/k3s/server', neededBytes: 400e6, freeBytes: 90e6 },
 });
 
 export const agentsLeftOut = declareError('AGENTS_LEFT_OUT', {

@@ -1,5 +1,4 @@
 import { FleetError } from '../../core/errors.ts';
-import { urlHost } from '../../core/host-address.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import { connectionSettingsOf } from '../../engine/hosts/connection-settings.ts';
 import { addressOf } from '../inventory/server-addresses.ts';
@@ -8,8 +7,9 @@ import { connectionsTo } from '../operation/connect.ts';
 import type { OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import { connectionError } from '../preflight/facts/sources.ts';
+import { goneMachineAnswers } from '../restore/error-codes.ts';
 import type { DataPlan, SilentPort } from '../restore/rules/recovery-decision.ts';
-import { goneMachineAnswers } from './error-codes.ts';
+import { placeOf } from '../restore/rules/recovery-decision.ts';
 
 /** Tells machines that are off from those that fleet only cannot log in to. */
 
@@ -41,10 +41,6 @@ export function silentPorts(
     isListed: false,
   }));
   return [...ofGone, ...former].filter(({ address }) => !held.includes(address));
-}
-
-export function placeOf({ address, port }: SilentPort): string {
-  return `${urlHost(address)}:${port}`;
 }
 
 /**

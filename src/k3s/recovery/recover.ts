@@ -9,13 +9,13 @@ import { type LoadedCluster, nodeViewOf, refuseLimit } from '../operation/loaded
 import type { PlaybookOptions } from '../operation/playbook-run.ts';
 import { confirmByNameAndApply, type RunOutcome, succeeded } from '../operation/run.ts';
 import { withChosenSide } from '../planner/cluster-identity.ts';
+import { goneHostUnknown } from '../restore/error-codes.ts';
 import { withoutHosts } from '../restore/participants.ts';
 import { keptState, prepareRestore } from '../restore/restore-run.ts';
 import { nextStamp } from '../restore/restore-target.ts';
 import type { DataPlan, RecoveryDecision } from '../restore/rules/recovery-decision.ts';
 import { recoveryLabel, recoveryRequest } from '../restore/rules/restore-plan.ts';
 import type { RecoverRequest } from '../rules/recovery-advice.ts';
-import { goneHostUnknown } from '../snapshots/error-codes.ts';
 import { agentsLeftOut, membersUnreachable } from './error-codes.ts';
 import { editsText, type NeededEdits, neededEdits, withEdits } from './inventory-edits.ts';
 import { requireSilentFromHere, silentPorts } from './lost-machines.ts';
@@ -131,7 +131,7 @@ export async function recoverCluster(
   const request = recoveryRequest(decision, token);
   const run = await prepareRestore(
     edited,
-    { playbook: 'recover', request, mayBeDown: away, inputs, written: loaded.fleet },
+    { activity: 'recover', request, mayBeDown: away, inputs, written: loaded.fleet },
     { ...options, allowOlderCommit },
     context,
   );

@@ -5,7 +5,8 @@ import { hostUnknown } from '../../engine/hosts/error-codes.ts';
 import { notAK3sNode } from '../node-view/error-codes.ts';
 import { limitMeaningless } from '../operation/error-codes.ts';
 import { hostsUnavailable, lastServerDemoted } from '../planner/error-codes.ts';
-import { goneHostReachable, noApiReady } from '../snapshots/error-codes.ts';
+import { goneHostReachable } from '../restore/error-codes.ts';
+import { noApiReady } from '../snapshots/error-codes.ts';
 
 export const hostOutsideCluster = notAK3sNode.variant({
   message: ({ host, cluster }: { host: string; cluster: string }) =>

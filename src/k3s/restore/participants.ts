@@ -5,13 +5,13 @@ import { admit } from '../operation/admit.ts';
 import type { OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf, refuseLimit } from '../operation/loaded-cluster.ts';
 import { queryHosts } from '../operation/query-hosts.ts';
+import { queryServers, refuseWithoutSnapshots, type ServerStates } from '../snapshots/server-states.ts';
 import {
   goneHostReachable,
   goneHostUnknown,
   noServerToRestoreOn,
   serversUnreachable,
-} from '../snapshots/error-codes.ts';
-import { queryServers, refuseWithoutSnapshots, type ServerStates } from '../snapshots/server-states.ts';
+} from './error-codes.ts';
 
 /** The servers that take part in a restore, and the reachable hosts without k3s, such as reinstalled machines. */
 export async function participants(

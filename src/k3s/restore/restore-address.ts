@@ -1,4 +1,3 @@
-import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { Secret } from '../../core/secrets/secret.ts';
 import { type Plan, refuse, unchanged } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
@@ -6,11 +5,9 @@ import type { Installation } from '../facts/installation.ts';
 import { askReports, type NetworkReports, networkAround } from '../network/addresses.ts';
 import { agentJoinUrl } from '../network/join-url.ts';
 import { joinedBy, setVariable } from '../node/install-environment.ts';
-import { k3sStep } from '../node-view/k3s-step.ts';
 import { k3sNode } from '../node-view/node.ts';
 import { askInstallation, askService } from '../node-view/queries.ts';
-
-const args = argumentsOf(['target'], { target: text('The server on which the snapshot was restored.') });
+import { restoreStep } from './restore-step.ts';
 
 interface Observed {
   readonly there: Installation;
@@ -19,14 +16,13 @@ interface Observed {
 }
 
 /** The machine that replaces a lost server may have another address. Other changes of the inventory are left to `fleet up`. */
-export const k3sRestoreAddressStep = k3sStep<typeof args, Observed>({
+export const k3sRestoreAddressStep = restoreStep<string, Observed>({
   name: 'k3s_restore_address',
   nodeEffect: 'live',
   summary: 'The agent will start with an address at which the restored cluster answers.',
   does: 'update the server address',
-  args,
-  examples: ['- k3s_restore_address: {target: server-1}\n'],
-  look(_args, host) {
+  part: ({ source }) => source.server,
+  look(_target, host) {
     const node = k3sNode(host);
     return {
       there: askInstallation(node),
@@ -34,7 +30,7 @@ export const k3sRestoreAddressStep = k3sStep<typeof args, Observed>({
       reports: askReports(node, host.fleet, node.servers),
     };
   },
-  plan({ there, inUse, reports }, { target }, host): Plan<Observed> {
+  plan({ there, inUse, reports }, target, host): Plan<Observed> {
     const current = joinedBy(there);
     if (current === undefined) return unchanged('its config file has the address of the cluster');
     const node = k3sNode(host);

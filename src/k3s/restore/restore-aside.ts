@@ -1,4 +1,3 @@
-import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { sh } from '../../core/shell.ts';
 import { change, type Plan, unchanged } from '../../engine/step.ts';
 import { asideFolder } from '../facts/aside-folders.ts';
@@ -6,15 +5,12 @@ import type { InUse } from '../facts/in-use.ts';
 import { emptied, type ServerData } from '../facts/server-data.ts';
 import { askIdentities } from '../node/record-writes.ts';
 import { emptyServer, serverDataFunctions } from '../node/set-aside.ts';
-import { k3sStep } from '../node-view/k3s-step.ts';
 import { k3sNode } from '../node-view/node.ts';
 import { askServerData, askService } from '../node-view/queries.ts';
 import { identifyCluster, type ObservedIdentities } from '../planner/cluster-identity.ts';
+import { restoreStep } from './restore-step.ts';
 import { hasRestoredData, refuseUnlessStopped } from './restore-stopped.ts';
-
-const args = argumentsOf(['stamp'], {
-  stamp: text('The suffix of the directory that receives the database: `server/db-before-restore-STAMP`.'),
-});
+import type { RestorePlan } from './rules/restore-plan.ts';
 
 interface Observed {
   readonly service: InUse;
@@ -28,15 +24,14 @@ interface Observed {
  * stay.
  * @see https://docs.k3s.io/cli/etcd-snapshot#restoring-snapshots
  */
-export const k3sRestoreAsideStep = k3sStep<typeof args, Observed>({
+export const k3sRestoreAsideStep = restoreStep<RestorePlan, Observed>({
   name: 'k3s_restore_aside',
   nodeEffect: 'restart',
   summary:
     'The old database of a server that will join the restored one is moved to server/db-before-restore-STAMP, with its CAs, credentials and tokens. Its snapshots stay.',
   does: 'move the old database aside',
-  args,
-  examples: ['- k3s_restore_aside: {stamp: 20261121-003000}\n'],
-  look(_args, host) {
+  part: (plan) => plan,
+  look(_plan, host) {
     const node = k3sNode(host);
     return {
       service: askService(node),
@@ -44,18 +39,18 @@ export const k3sRestoreAsideStep = k3sStep<typeof args, Observed>({
       identities: askIdentities(node),
     };
   },
-  plan(observed, args, host): Plan<Observed> {
+  plan(observed, plan, host): Plan<Observed> {
     const folder = k3sNode(host).settings.k3sServerLocation;
     const { data, identities } = observed;
-    if (hasRestoredData(identifyCluster(identities), host))
+    if (hasRestoredData(identifyCluster(identities), plan, host.name))
       return unchanged('it joins the restored database');
     if (!data.hasClusterFiles && !data.isHalfMoved)
       return unchanged(
-        data.movedAside.includes(args.stamp) ? 'its database was moved aside' : 'it has no database',
+        data.movedAside.includes(plan.stamp) ? 'its database was moved aside' : 'it has no database',
       );
     const running = observed.service.state === 'absent' ? undefined : refuseUnlessStopped(observed.service);
     if (running !== undefined) return running;
-    const aside = asideFolder(folder, args.stamp);
+    const aside = asideFolder(folder, plan.stamp);
     return change(
       `its database is not the restored one; it is kept as ${aside}`,
       [
@@ -73,7 +68,7 @@ sync`,
       ],
       {
         touches: ['k3s:snapshots:*', 'k3s:ca-rotation:*', 'k3s:old-tokens:*'],
-        after: { data: { ...emptied(data), movedAside: [...data.movedAside, args.stamp] } },
+        after: { data: { ...emptied(data), movedAside: [...data.movedAside, plan.stamp] } },
       },
     );
   },

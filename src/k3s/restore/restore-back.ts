@@ -1,4 +1,3 @@
-import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { dangerSubject } from '../../engine/danger.ts';
@@ -9,7 +8,6 @@ import { type InUse, isStopped } from '../facts/in-use.ts';
 import { askIdentities, recordOf, writeRecords } from '../node/record-writes.ts';
 import { copyCredentialsBack, emptyServer, endMove, serverDataFunctions } from '../node/set-aside.ts';
 import { stopAction } from '../node/stop-action.ts';
-import { k3sStep } from '../node-view/k3s-step.ts';
 import { k3sNode } from '../node-view/node.ts';
 import { askService } from '../node-view/queries.ts';
 import {
@@ -20,11 +18,11 @@ import {
 } from '../planner/cluster-identity.ts';
 import { withOperation } from '../planner/desired-records.ts';
 import { unitName } from '../rules/paths.ts';
-import { snapshotAlreadyRestored } from '../snapshots/error-codes.ts';
 import { isSqliteSnapshot } from '../snapshots/rules/sqlite-snapshot.ts';
+import { snapshotAlreadyRestored } from './error-codes.ts';
+import { restoreStep } from './restore-step.ts';
 import { disableAction } from './restore-stopped.ts';
-
-const args = argumentsOf(['stamp'], { stamp: text('The restore to undo, `20261121-003000`.') });
+import type { RestorePlan } from './rules/restore-plan.ts';
 
 interface Observed {
   readonly service: InUse;
@@ -36,34 +34,33 @@ export function canGoBack({ phase, snapshot, isOnEmpty, isHalfReset }: RestoreRe
   return phase === 'begun' ? isHalfReset !== true : isSqliteSnapshot(snapshot) && isOnEmpty !== true;
 }
 
-export const k3sRestoreBackStep = k3sStep<typeof args, Observed>({
+export const k3sRestoreBackStep = restoreStep<RestorePlan, Observed>({
   name: 'k3s_restore_back',
   nodeEffect: 'restart',
   summary:
     'The server has its old database again after a restore was abandoned. A database that the restore has made is kept as server/db-discarded-TIME.',
   does: 'put the old database back',
-  args,
-  examples: ['- k3s_restore_back: {stamp: 20261121-003000}\n'],
-  look(_args, host) {
+  part: (plan) => plan,
+  look(_plan, host) {
     const node = k3sNode(host);
     return {
       service: askService(node),
       identities: askIdentities(node),
     };
   },
-  plan({ service, identities }, args, host): Plan<Observed> {
+  plan({ service, identities }, { stamp }, host): Plan<Observed> {
     const folder = k3sNode(host).settings.k3sServerLocation;
     const identity = identifyCluster(identities);
     const { record, markers } = identities.get(host.name) ?? {};
     // Another server may have closed the restore already.
     const restore = [identity.shared.operation.restore, record?.operation.restore].find(
-      (one) => one?.stamp === args.stamp,
+      (one) => one?.stamp === stamp,
     );
     if (restore !== undefined && !canGoBack(restore)) return refuseWith(snapshotAlreadyRestored(restore));
     const own = identity.servers.find((one) => one.host === host.name);
     const isMoved =
-      restore !== undefined && own !== undefined && (own.movedAside.includes(args.stamp) || own.isHalfMoved);
-    const isRecorded = [record?.operation.restore?.stamp, markers?.restore?.stamp].includes(args.stamp);
+      restore !== undefined && own !== undefined && (own.movedAside.includes(stamp) || own.isHalfMoved);
+    const isRecorded = [record?.operation.restore?.stamp, markers?.restore?.stamp].includes(stamp);
     // A rollback holds the servers of an external database without a restore.
     const isHeld = record?.server.isHeld === true && record.operation.restore === undefined;
     if (!isMoved && !isRecorded && !isHeld) return unchanged('this restore moved nothing');
@@ -72,7 +69,7 @@ export const k3sRestoreBackStep = k3sStep<typeof args, Observed>({
     const stops = isMoved && isInstalled && !isStopped(service);
     // There is no cluster to go back to, and a start would create one.
     const disables = restore?.isOnEmpty === true && service.enabled;
-    const aside = asideFolder(folder, args.stamp);
+    const aside = asideFolder(folder, stamp);
     const records = writeRecords(
       identity,
       host.name,

@@ -1,63 +1,54 @@
-import { argumentsOf, list } from '../../ansible/steps/arguments.ts';
 import type { Action } from '../../engine/action.ts';
 import { isDescribed } from '../../engine/action.ts';
 import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import { ask, askEach } from '../../engine/fact.ts';
 import { hostless } from '../../engine/phrase.ts';
-import { change, type HostView, refuseWith, unchanged, viewOf } from '../../engine/step.ts';
+import { change, refuseWith, unchanged, viewOf } from '../../engine/step.ts';
 import { nodeIdentity } from '../facts/node-identity.ts';
 import { type K3sNode, k3sNodes } from '../facts/nodes.ts';
 import { admittedStep } from '../history/admitted-step.ts';
-import { inputOf } from '../inventory/operation-inputs.ts';
 import { isNodeOf } from '../node/cluster-nodes.ts';
 import { deleteNode } from '../node/node-removal.ts';
 import { askIdentities, writeRecords } from '../node/record-writes.ts';
 import { strandedVolumes } from '../node/stranded-volumes.ts';
-import { k3sStep } from '../node-view/k3s-step.ts';
 import { k3sNode, observedNodeName } from '../node-view/node.ts';
 import { inDataFolder } from '../node-view/queries.ts';
 import { identifyCluster } from '../planner/cluster-identity.ts';
 import { withRestoreFinished } from '../planner/desired-records.ts';
 import { noApiReady } from '../snapshots/error-codes.ts';
+import { restoreStep } from './restore-step.ts';
+import { replacesServers } from './rules/restore-plan.ts';
 
-const args = argumentsOf([], {
-  gone: list(
-    'Hosts of the inventory whose machines no longer exist. Their Nodes in the snapshot are deleted.',
-  ),
-  departed: list('Other Nodes to delete, which the plan of a rollback has named.'),
-});
-
-export const k3sRestoreEndStep = k3sStep({
+export const k3sRestoreEndStep = restoreStep({
   name: 'k3s_restore_end',
   nodeEffect: 'live',
   summary:
     'The restore is finished: Nodes of machines that no longer exist, and of servers that it has replaced, are deleted, and the cluster record has no open restore.',
   does: hostless('finish the restore'),
-  args,
-  examples: ['- k3s_restore_end:\n', '- k3s_restore_end: {gone: [server-3]}\n'],
-  look: (_args, host) => ({
+  part: (plan, host) => (plan.source.server === host.name ? plan : undefined),
+  look: (plan, host) => ({
     identities: askIdentities(k3sNode(host)),
     nodes: ask(k3sNodes),
     names: askEach(
-      replacesServers(host) ? k3sNode(host).cluster.nodes.map(({ name }) => name) : [],
+      replacesServers(plan) ? k3sNode(host).cluster.nodes.map(({ name }) => name) : [],
       inDataFolder(k3sNode(host), nodeIdentity),
     ),
   }),
-  plan(observed, args, host) {
+  plan(observed, plan, host) {
     const { cluster } = k3sNode(host);
     if ('unavailable' in observed.nodes)
       return refuseWith(noApiReady({ reason: observed.nodes.unavailable }));
-    const gone = cluster.nodes.filter(({ name }) => args.gone?.includes(name) === true);
+    const gone = cluster.nodes.filter(({ name }) => plan.gone?.includes(name) === true);
     const registered = [...observed.names].map(([name, identity]) =>
       observedNodeName(k3sNode(host).peer(name), identity),
     );
     // Kubernetes would move its pods only after five minutes, and those of a StatefulSet never.
     const isReplaced = (node: K3sNode): boolean =>
-      replacesServers(host) && node.controlPlane && !registered.includes(node.name);
+      replacesServers(plan) && node.controlPlane && !registered.includes(node.name);
     const stale = observed.nodes.nodes.filter(
       (node) =>
         isReplaced(node) ||
-        args.departed?.includes(node.name) ||
+        plan.departed?.includes(node.name) ||
         gone.some((one) => isNodeOf(viewOf(one, host.fleet), node)),
     );
     const deletions = deleteGoneNodes(
@@ -83,7 +74,7 @@ export const k3sRestoreEndStep = k3sStep({
       .map(({ name }) => `delete the Node ${name} of the replaced server`);
     return change(because, [first, ...rest], {
       ...(replaced.length === 0 ? {} : { does: [...replaced, 'finish the restore'] }),
-      ...(deletions.length === 0 ? {} : { dangers: goneNodesDeleted(args.gone), impact: [volumes] }),
+      ...(deletions.length === 0 ? {} : { dangers: goneNodesDeleted(plan.gone), impact: [volumes] }),
       after: {
         identities: records.identities,
         nodes: { nodes: observed.nodes.nodes.filter((node) => !stale.includes(node)) },
@@ -91,12 +82,6 @@ export const k3sRestoreEndStep = k3sStep({
     });
   },
 });
-
-/** A restore on empty machines leaves no other server: k3s has reset etcd to one member. */
-function replacesServers(host: HostView): boolean {
-  const plan = inputOf(host, 'restore_plan');
-  return plan?.isOnEmpty === true && plan.source.data === 'snapshot';
-}
 
 /** Their danger is `goneNodesDeleted`. */
 export function deleteGoneNodes(names: readonly string[], server: string): readonly Action[] {

@@ -1,7 +1,7 @@
 import { posix } from 'node:path';
-import { argumentsOf, flag, text } from '../../ansible/steps/arguments.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
+import type { KnownDanger } from '../../engine/danger.ts';
 import { change, type HostView, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { asideFolder, credentialFiles, sharedBootstrapFiles } from '../facts/aside-folders.ts';
 import { disarmSpaceAlarms, etcdFunctions } from '../facts/etcd-requests.ts';
@@ -9,10 +9,8 @@ import type { InUse } from '../facts/in-use.ts';
 import type { Installation } from '../facts/installation.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import type { Finding } from '../facts/server-report.ts';
-import { decisionOf } from '../inventory/operation-inputs.ts';
 import { askIdentities, ownRecordScript, writeRecords } from '../node/record-writes.ts';
 import { copyCredentialsBack, emptyServer, serverDataFunctions } from '../node/set-aside.ts';
-import { k3sStep } from '../node-view/k3s-step.ts';
 import { k3sNode } from '../node-view/node.ts';
 import { askInstallation, askServersData, askService } from '../node-view/queries.ts';
 import { identifyCluster, type ObservedIdentities } from '../planner/cluster-identity.ts';
@@ -20,7 +18,8 @@ import { withOperation } from '../planner/desired-records.ts';
 import { unpackedSnapshot } from '../rules/file-layout.ts';
 import { binaryPath } from '../rules/paths.ts';
 import { snapshotFolderOf, usesObjectStore } from '../snapshots/snapshot-folder.ts';
-import { laterChangesLost } from './restore-begin.ts';
+import { laterChangesLost } from './begin-snapshot.ts';
+import { restoreStep } from './restore-step.ts';
 import { refuseUnlessStopped } from './restore-stopped.ts';
 import { continuedFrom } from './rules/recovery-decision.ts';
 
@@ -98,13 +97,13 @@ if had_alarm; then
 fi`;
 }
 
-const args = argumentsOf(['stamp'], {
-  snapshot: text(
-    'The name of the snapshot in the snapshot directory. A recovery has none, and resets a copy of the server’s own data.',
-  ),
-  stored: flag('Whether it is in the object store of the server’s config.'),
-  stamp: text('Identifies this restore, `20261121-003000`.'),
-});
+interface Reset {
+  readonly stamp: string;
+  /** A recovery has none, and resets a copy of the server's own data. */
+  readonly snapshot?: string;
+  readonly isStored?: boolean;
+  readonly loss: KnownDanger;
+}
 
 interface Observed {
   readonly identities: ObservedIdentities;
@@ -118,15 +117,18 @@ const resetLimitS = 900;
 /** Includes the copy of the database, and four runs of k3s. */
 const resetDeadlineMs = 5 * resetLimitS * 1000;
 
-export const k3sRestoreResetStep = k3sStep<typeof args, Observed>({
+export const k3sRestoreResetStep = restoreStep<Reset, Observed>({
   name: 'k3s_restore_reset',
   nodeEffect: 'restart',
   summary:
     'The etcd of this server contains the data of the snapshot, with this server as its only member. The old database is kept as server/db-before-restore-STAMP, with its CAs, credentials and token.',
   does: ({ snapshot }) => (snapshot ? `restore etcd from ${snapshot}` : 'reset etcd to one member'),
-  args,
-  examples: ['- k3s_restore_reset: {snapshot: nightly-server-1-1763682000, stamp: 20261121-003000}\n'],
-  look(_args, host) {
+  part({ source, stamp }) {
+    if (source.data === 'member') return { stamp, loss: continuedFrom(source.decision) };
+    if (source.data !== 'snapshot' || source.isSqlite) return undefined;
+    return { stamp, snapshot: source.name, isStored: source.isStored, loss: laterChangesLost(source.name) };
+  },
+  look(_reset, host) {
     const node = k3sNode(host);
     return {
       identities: askIdentities(node),
@@ -135,16 +137,13 @@ export const k3sRestoreResetStep = k3sStep<typeof args, Observed>({
       servers: askServersData(node),
     };
   },
-  plan(observed, args, host): Plan<Observed> {
+  plan(observed, reset, host): Plan<Observed> {
     const identity = identifyCluster(observed.identities);
     const { restore } = identity.shared.operation;
-    if (restore?.stamp !== args.stamp || restore.on !== host.name) {
-      return refuse('this restore has not begun here', 'Put the step k3s_restore_begin before this one.');
+    if (restore?.stamp !== reset.stamp || restore.on !== host.name) {
+      return refuse('this restore has not begun here', 'Run the same command again.');
     }
-    const { snapshot } = args;
-    const decision = decisionOf(host);
-    const loss = snapshot === undefined ? decision && continuedFrom(decision) : laterChangesLost(snapshot);
-    if (loss === undefined) return refuse('no snapshot is named', 'Add the argument snapshot.');
+    const { snapshot, loss } = reset;
     if (restore.phase !== 'begun') return unchanged('its database is restored');
     const done = withOperation(identity, { restore: { ...restore, phase: 'restored' } });
     const running = refuseUnlessStopped(observed.service);
@@ -155,7 +154,7 @@ export const k3sRestoreResetStep = k3sStep<typeof args, Observed>({
     if (others.length > 0) {
       return refuse(
         `${others.map(([name]) => name).join(', ')} still has the old database: there would be two clusters`,
-        'Put the step k3s_restore_aside before this one.',
+        'Run the same command again.',
       );
     }
     return change(
@@ -167,7 +166,7 @@ export const k3sRestoreResetStep = k3sStep<typeof args, Observed>({
           danger: 'none',
           survives: true,
           deadlineMs: resetDeadlineMs,
-          script: resetScript(observed, args, host, ownRecordScript(done, host.name)),
+          script: resetScript(observed, reset, host, ownRecordScript(done, host.name)),
         },
       ],
       {
@@ -216,16 +215,16 @@ function restored(data: ServerData | undefined, isOwn: boolean): ServerData | un
  */
 function resetScript(
   observed: Observed,
-  args: { readonly snapshot?: string; readonly stored?: boolean; readonly stamp: string },
+  reset: Reset,
   host: HostView,
   recordSuccess: ShellScript,
 ): ShellScript {
   const node = k3sNode(host);
   const folder = node.settings.k3sServerLocation;
   const { path, before, after } =
-    args.snapshot === undefined
+    reset.snapshot === undefined
       ? ownData
-      : snapshotPath(args.snapshot, args.stored === true, snapshotFolderOf(node));
+      : snapshotPath(reset.snapshot, reset.isStored === true, snapshotFolderOf(node));
   const otherwise =
     path === undefined
       ? 'correct the cause and run the same command again, name another source with --from, or restore a snapshot'
@@ -235,10 +234,10 @@ function resetScript(
     // This server will be the first member, so it must not join another one, whichever setting or variable names it.
     '--server=',
     '--cluster-reset',
-    ...(args.stored !== true && usesObjectStore(node) ? ['--etcd-s3=false'] : []),
+    ...(reset.isStored !== true && usesObjectStore(node) ? ['--etcd-s3=false'] : []),
   ];
   return sh`${serverDataFunctions}
-set -e; umask 077; aside=${asideFolder(folder, args.stamp)}
+set -e; umask 077; aside=${asideFolder(folder, reset.stamp)}
 ${emptyServer(folder)}
 ${copyCredentialsBack(folder, path === undefined ? sharedBootstrapFiles : credentialFiles)}
 sync; set +e

@@ -1,4 +1,6 @@
 import type { Fleet } from '../../engine/fleet.ts';
+import { asData } from '../../engine/tasks/as-data.ts';
+import type { Activity } from '../history/operation-table.ts';
 import type { OperationInputs } from '../inventory/operation-inputs.ts';
 import { type ClusterRun, prepareClusterRun, warningOfPodNetwork } from '../operation/cluster-run.ts';
 import type { OperationContext } from '../operation/context.ts';
@@ -6,20 +8,13 @@ import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import type { PlaybookOptions } from '../operation/playbook-run.ts';
 import { snapshotsOn } from '../snapshots/list.ts';
 import { queryServers, type ServerState } from '../snapshots/server-states.ts';
-import { type RestoreRequest, restorePlan } from './rules/restore-plan.ts';
+import { phaseHosts } from './rules/phase-hosts.ts';
+import type { RestorePlan, RestoreRequest } from './rules/restore-plan.ts';
 
 /** The run that a restore, a recovery and a rollback share, and what it leaves on the servers. */
 
-/** The command of each playbook that consists of the phases of a restore. */
-const commands = {
-  restore: 'snapshot',
-  'restore-back': 'snapshot',
-  recover: 'recover',
-  rollback: 'rollback',
-};
-
 interface RestoreRun {
-  readonly playbook: keyof typeof commands;
+  readonly activity: Extract<Activity, 'restore' | 'back' | 'recover' | 'rollback'>;
   readonly request: RestoreRequest;
   readonly mayBeDown?: readonly string[];
   /** See `prepareClusterRun`. */
@@ -30,18 +25,20 @@ interface RestoreRun {
 /** @param loaded only the hosts that take part */
 export async function prepareRestore(
   loaded: LoadedCluster,
-  { playbook, request, mayBeDown, inputs, written = loaded.fleet }: RestoreRun,
+  { activity, request, mayBeDown, inputs, written = loaded.fleet }: RestoreRun,
   options: PlaybookOptions,
   context: OperationContext,
 ): Promise<ClusterRun> {
   const { servers, agents } = loaded.cluster();
-  const plan = restorePlan(request, {
+  const plan: RestorePlan = {
+    ...request,
     servers: servers.map(({ name }) => name),
     agents: agents.map(({ name }) => name),
-  });
+  };
+  const command = activity === 'restore' || activity === 'back' ? 'snapshot' : activity;
   const run = await prepareClusterRun(
-    loaded,
-    { command: commands[playbook], playbook, inputs: { ...inputs, restore_plan: plan }, written },
+    { ...loaded, extraVars: { ...loaded.extraVars, hosts_to: asData(phaseHosts(plan)) } },
+    { command, playbook: 'restore', activity, inputs: { ...inputs, restore_plan: plan }, written },
     options,
     context,
   );

@@ -1,32 +1,39 @@
 import { posix } from 'node:path';
-import { argumentsOf, secretText, text } from '../../ansible/steps/arguments.ts';
+import type { Secret } from '../../core/secrets/secret.ts';
 import { sh } from '../../core/shell.ts';
+import type { HostView } from '../../engine/step.ts';
 import { change, type Plan, refuse, refuseWith, unchanged } from '../../engine/step.ts';
 import { asideFolder } from '../facts/aside-folders.ts';
 import type { InUse } from '../facts/in-use.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { askIdentities, ownRecordScript, writeRecords } from '../node/record-writes.ts';
 import { copyCredentialsBack, emptyServer, serverDataFunctions } from '../node/set-aside.ts';
-import { k3sStep } from '../node-view/k3s-step.ts';
 import { k3sNode } from '../node-view/node.ts';
 import { askServerData, askService } from '../node-view/queries.ts';
 import { identifyCluster, type ObservedIdentities } from '../planner/cluster-identity.ts';
 import { withOperation } from '../planner/desired-records.ts';
 import { checkSqliteFunction, damagedCode } from '../snapshots/check-sqlite.ts';
-import { serverHasNoToken } from '../snapshots/error-codes.ts';
 import { bootstrapKey } from '../snapshots/rules/snapshot-content.ts';
 import { snapshotFolderOf } from '../snapshots/snapshot-folder.ts';
 import { readTarFunction, writeTarFunction } from '../snapshots/tar-functions.ts';
-import { laterChangesLost } from './restore-begin.ts';
+import { laterChangesLost } from './begin-snapshot.ts';
+import { serverHasNoToken } from './error-codes.ts';
 import { withDatabase } from './restore-reset.ts';
+import { restoreStep } from './restore-step.ts';
 import { refuseUnlessStopped } from './restore-stopped.ts';
+import type { RestorePlan } from './rules/restore-plan.ts';
 
-const snapshot = text('The name of the snapshot in the snapshot directory.');
+interface SqliteRestore {
+  readonly snapshot: string;
+  readonly stamp: string;
+  /** Of the snapshot, if the server has another one. */
+  readonly token: Secret | undefined;
+}
 
-const unpackArgs = argumentsOf(['snapshot'], {
-  snapshot,
-  token: secretText('The token of the snapshot. Default: the server’s token, which must match the snapshot.'),
-});
+function sqliteRestore({ source, stamp }: RestorePlan, host: HostView): SqliteRestore | undefined {
+  const isHere = source.data === 'snapshot' && source.isSqlite && source.server === host.name;
+  return isHere ? { snapshot: source.name, stamp, token: source.token } : undefined;
+}
 
 /** Beside the database, so that its files only need to be renamed. */
 function unpackedFolder(dataFolder: string): string {
@@ -34,22 +41,21 @@ function unpackedFolder(dataFolder: string): string {
 }
 
 /** Runs before k3s is stopped, so that a damaged snapshot, a wrong token or a full disk causes no downtime. */
-export const k3sRestoreUnpackedStep = k3sStep<typeof unpackArgs, Omit<Observed, 'service'>>({
+export const k3sRestoreUnpackedStep = restoreStep<SqliteRestore, Omit<Observed, 'service'>>({
   name: 'k3s_restore_unpacked',
   nodeEffect: 'live',
   summary:
     'A SQLite snapshot is unpacked next to the database. Its checksums, its pages and its token are verified.',
   does: { does: ['unpack the snapshot', 'verify it'] },
-  args: unpackArgs,
-  examples: ['- k3s_restore_unpacked: {snapshot: nightly-server-1-1763682000.sqlite.tar}\n'],
-  look(_args, host) {
+  part: sqliteRestore,
+  look(_part, host) {
     const node = k3sNode(host);
     return {
       data: askServerData(node),
       identities: askIdentities(node),
     };
   },
-  plan(observed, args, host) {
+  plan(observed, part, host) {
     const node = k3sNode(host);
     const data = node.settings.k3sServerLocation;
     const identity = identifyCluster(observed.identities);
@@ -62,14 +68,14 @@ export const k3sRestoreUnpackedStep = k3sStep<typeof unpackArgs, Omit<Observed, 
     const close = isBegun
       ? sh`:`
       : ownRecordScript(withOperation(identity, { restore: undefined }), host.name);
-    const token = args.token ?? observed.data.token;
+    const token = part.token ?? observed.data.token;
     if (token === undefined) return refuseWith(serverHasNoToken());
     return change(
-      `${args.snapshot} is to be restored`,
+      `${part.snapshot} is to be restored`,
       [
         {
           kind: 'run',
-          what: `unpack and check ${args.snapshot}`,
+          what: `unpack and check ${part.snapshot}`,
           danger: 'none',
           survives: true,
           deadlineMs: 900_000,
@@ -77,7 +83,7 @@ export const k3sRestoreUnpackedStep = k3sStep<typeof unpackArgs, Omit<Observed, 
 ${writeTarFunction}
 ${checkSqliteFunction}
 umask 077
-work=${unpackedFolder(data)} file=${posix.join(snapshotFolderOf(node), args.snapshot)}
+work=${unpackedFolder(data)} file=${posix.join(snapshotFolderOf(node), part.snapshot)}
 trap 'exit 1' HUP INT PIPE TERM
 close_restore() (
 ${close}
@@ -110,28 +116,20 @@ failed 'It was made with another token than the present one; name that one with 
   },
 });
 
-const restoreArgs = argumentsOf(['snapshot', 'stamp'], {
-  snapshot,
-  stamp: text('Identifies this restore, `20261121-003000`.'),
-});
-
 interface Observed {
   readonly identities: ObservedIdentities;
   readonly service: InUse;
   readonly data: ServerData;
 }
 
-export const k3sRestoreSqliteStep = k3sStep<typeof restoreArgs, Observed>({
+export const k3sRestoreSqliteStep = restoreStep<SqliteRestore, Observed>({
   name: 'k3s_restore_sqlite',
   nodeEffect: 'restart',
   summary:
     'The server has the SQLite database of the snapshot that k3s_restore_unpacked unpacked. The old one is kept as server/db-before-restore-STAMP, with its CAs, credentials and token.',
   does: ({ snapshot }) => (snapshot ? `restore SQLite from ${snapshot}` : 'restore SQLite'),
-  args: restoreArgs,
-  examples: [
-    '- k3s_restore_sqlite: {snapshot: nightly-server-1-1763682000.sqlite.tar, stamp: 20261121-003000}\n',
-  ],
-  look(_args, host) {
+  part: sqliteRestore,
+  look(_part, host) {
     const node = k3sNode(host);
     return {
       identities: askIdentities(node),
@@ -139,23 +137,23 @@ export const k3sRestoreSqliteStep = k3sStep<typeof restoreArgs, Observed>({
       data: askServerData(node),
     };
   },
-  plan(observed, args, host): Plan<Observed> {
+  plan(observed, part, host): Plan<Observed> {
     const folder = k3sNode(host).settings.k3sServerLocation;
     const identity = identifyCluster(observed.identities);
     const { restore } = identity.shared.operation;
-    if (restore?.stamp !== args.stamp)
-      return refuse('this restore has not begun here', 'Put the step k3s_restore_begin before this one.');
+    if (restore?.stamp !== part.stamp)
+      return refuse('this restore has not begun here', 'Run the same command again.');
     if (restore.phase !== 'begun') return unchanged('its database is restored');
     const running = refuseUnlessStopped(observed.service);
     if (running !== undefined) return running;
-    const aside = asideFolder(folder, args.stamp);
+    const aside = asideFolder(folder, part.stamp);
     const done = withOperation(identity, { restore: { ...restore, phase: 'restored' } });
     return change(
-      `its database is replaced by ${args.snapshot}; the old one is kept as ${aside}`,
+      `its database is replaced by ${part.snapshot}; the old one is kept as ${aside}`,
       [
         {
           kind: 'run',
-          what: `put the database of ${args.snapshot} in place`,
+          what: `put the database of ${part.snapshot} in place`,
           survives: true,
           danger: 'none',
           deadlineMs: 900_000,
@@ -175,7 +173,7 @@ rm -rf "$work"`,
         },
       ],
       {
-        dangers: [laterChangesLost(args.snapshot)],
+        dangers: [laterChangesLost(part.snapshot)],
         touches: ['k3s:snapshots:*', 'file:*', 'content:*'],
         after: {
           identities: withDatabase(writeRecords(done, host.name).identities, host.name, 'sqlite'),

@@ -6,13 +6,13 @@ import { nearest } from '../../core/nearest.ts';
 import type { RestoreRecord } from '../facts/cluster-record.ts';
 import { k3sSetting } from '../node-view/written-settings.ts';
 import type { ClusterIdentity } from '../planner/cluster-identity.ts';
-import { otherDatastore, snapshotNotSpecified, snapshotToRestoreNotFound } from '../snapshots/error-codes.ts';
 import type { SnapshotPlace } from '../snapshots/inspect.ts';
 import type { UnlockedSnapshot } from '../snapshots/local-snapshot.ts';
 import { isSqliteSnapshot, sqliteSuffix } from '../snapshots/rules/sqlite-snapshot.ts';
 import { withoutEncryptedSuffix } from '../snapshots/sealed-token.ts';
 import type { ServerState, ServerStates } from '../snapshots/server-states.ts';
 import { serversWith } from '../snapshots/server-states.ts';
+import { otherDatastore, snapshotNotSpecified, snapshotToRestoreNotFound } from './error-codes.ts';
 
 /** The snapshot to restore, and the server to restore it on. */
 export interface RestoreTarget extends SnapshotPlace {

@@ -7,31 +7,31 @@ import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import type { PlaybookOptions } from '../operation/playbook-run.ts';
 import { confirmByNameAndApply, type RunOutcome, succeeded } from '../operation/run.ts';
 import { compareVersions, type K3sVersion } from '../rules/version.ts';
-import {
-  noInterruptedRestore,
-  snapshotAlreadyRestored,
-  snapshotSkipped,
-  snapshotTokenUnknown,
-  snapshotUnverified,
-} from '../snapshots/error-codes.ts';
+import { snapshotSkipped } from '../snapshots/error-codes.ts';
 import { inspectSnapshot, requireRestorable } from '../snapshots/inspect.ts';
 import { unlockSnapshot } from '../snapshots/local-snapshot.ts';
 import { areAllLost } from '../snapshots/lost-servers.ts';
 import { isSqliteSnapshot } from '../snapshots/rules/sqlite-snapshot.ts';
 import { type ServerState, savingServer, withRoomToSave } from '../snapshots/server-states.ts';
+import {
+  noInterruptedRestore,
+  snapshotAlreadyRestored,
+  snapshotTokenUnknown,
+  snapshotUnverified,
+} from './error-codes.ts';
 import { participants, tokenSource, withoutHosts } from './participants.ts';
 import { canGoBack } from './restore-back.ts';
 import { type KeptState, keptState, newestSnapshot, prepareRestore } from './restore-run.ts';
 import { restoreTargetOf } from './restore-target.ts';
+import type { RestoreRequest } from './rules/restore-plan.ts';
+import { requireUsableTarget, snapshotSource } from './snapshot-source.ts';
 import {
   fileForToken,
   namedToken,
   type TokenOptions,
   tokenFor,
   tokensForLostCluster,
-} from './restore-token.ts';
-import type { RestoreRequest } from './rules/restore-plan.ts';
-import { requireUsableTarget, snapshotSource } from './snapshot-source.ts';
+} from './snapshot-token.ts';
 
 export interface RestoreOptions extends PlaybookOptions, TokenOptions {
   /** The name of a snapshot, or a local file. */
@@ -104,7 +104,7 @@ export async function restoreSnapshot(
   };
   const run = await prepareRestore(
     withoutHosts(loaded, [...gone, ...skippedHosts]),
-    { playbook: 'restore', request, mayBeDown: gone },
+    { activity: 'restore', request, mayBeDown: gone },
     // All unreachable servers are in `gone`.
     isLost ? { ...options, forceBootstrap: true } : options,
     context,
@@ -161,7 +161,7 @@ export async function undoRestore(
     isOnEmpty: restore.isOnEmpty === true,
   };
   const remaining = withoutHosts(loaded, [...gone, ...skipped]);
-  const run = await prepareRestore(remaining, { playbook: 'restore-back', request }, options, context);
+  const run = await prepareRestore(remaining, { activity: 'back', request }, options, context);
   const texts = {
     summary: 'fleet snapshot restore --back starts the previous cluster again',
     question: `This puts the databases back that were moved aside for ${oneLine(restore.snapshot) || 'the recovery'}.`,

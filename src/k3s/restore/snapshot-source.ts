@@ -3,10 +3,10 @@ import type { Secret } from '../../core/secrets/secret.ts';
 import { k3sSetting } from '../node-view/written-settings.ts';
 import type { ClusterIdentity } from '../planner/cluster-identity.ts';
 import { objectStoreOf } from '../rules/object-store.ts';
-import { objectStoreNotConfigured } from '../snapshots/error-codes.ts';
 import { isSqliteSnapshot } from '../snapshots/rules/sqlite-snapshot.ts';
 import type { ServerState } from '../snapshots/server-states.ts';
 import { usesObjectStore } from '../snapshots/snapshot-folder.ts';
+import { objectStoreNotConfigured } from './error-codes.ts';
 import { type RestoreTarget, refuseOtherDatastore } from './restore-target.ts';
 import type { SnapshotSource } from './rules/restore-plan.ts';
 

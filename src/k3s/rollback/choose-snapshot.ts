@@ -1,10 +1,10 @@
 import { FleetError } from '../../core/errors.ts';
 import type { OperationContext } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
+import { snapshotUnverified } from '../restore/error-codes.ts';
 import { type RestoreTarget, targetFor } from '../restore/restore-target.ts';
 import { compareVersions, type K3sVersion, parseVersion } from '../rules/version.ts';
 import { upgradeNamedIn } from '../snapshots/before-upgrade.ts';
-import { snapshotUnverified } from '../snapshots/error-codes.ts';
 import { inspectSnapshot } from '../snapshots/inspect.ts';
 import { snapshotContentsOn, snapshotsOn } from '../snapshots/list.ts';
 import {

@@ -13,12 +13,6 @@ function loss(kind: DangerKind, topic: string, what: string): KnownDanger {
   return { kind, subject: dangerSubject('rollback', topic), what, cluster: true };
 }
 
-export const podsEnd: KnownDanger = loss(
-  'interrupts',
-  'pods',
-  'end every pod on every node: all workloads are down until the rollback ends',
-);
-
 const volumesStay = loss(
   'downgrades',
   'volumes',

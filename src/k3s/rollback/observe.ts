@@ -17,9 +17,10 @@ import type { OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf, refuseLimit } from '../operation/loaded-cluster.ts';
 import { queryHosts } from '../operation/query-hosts.ts';
 import { type ClusterIdentity, hostsThatAre } from '../planner/cluster-identity.ts';
+import { agentsUnreachable } from '../restore/error-codes.ts';
 import { presentServers, withoutHosts } from '../restore/participants.ts';
 import type { K3sVersion } from '../rules/version.ts';
-import { agentsUnreachable, noClusterYet } from '../snapshots/error-codes.ts';
+import { noClusterYet } from '../snapshots/error-codes.ts';
 import { hasExternalDatastore, queryServers, type ServerState } from '../snapshots/server-states.ts';
 import { nodesOutsideInventory } from './error-codes.ts';
 

@@ -51,7 +51,7 @@ export async function rollBackCluster(
   if (work.next === 'nothing') note(context, `The rollback to ${to} is complete, so nothing is restored.`);
   const run = await prepareRestore(
     remaining,
-    { playbook: 'rollback', request, mayBeDown: gone },
+    { activity: 'rollback', request, mayBeDown: gone },
     options,
     context,
   );

@@ -3,8 +3,9 @@ import { change } from '../../engine/step.ts';
 import { ownFileFunctions, readRecord } from '../facts/own-files.ts';
 import { placesOf } from '../node/k3s-places.ts';
 import { restoreLabels } from '../node/selinux-labels.ts';
-import { nodeStep } from '../node-view/node-step.ts';
+import { k3sNode } from '../node-view/node.ts';
 import type { K3sNodeView } from '../node-view/node-view.ts';
+import { restoreStep } from '../restore/restore-step.ts';
 import { binaryPath, defaultDataFolder, fleetFolder, kubeletFolder } from '../rules/paths.ts';
 import { unpackCommand } from '../upgrade/unpack.ts';
 
@@ -47,12 +48,12 @@ done
 ${restoreLabels(settings)}`;
 }
 
-export const k3sRollbackFilesStep = nodeStep({
+export const k3sRollbackFilesStep = restoreStep({
   name: 'k3s_rollback_files',
-  module: { isReplaceable: true },
   nodeEffect: 'restart',
   summary: `A stopped node has only the programs of its k3s binary. The kubelet's checkpoints, and the manifests of k3s and of fleet, are moved to ${asideFolder}.`,
   does: 'move the files of the previous version aside',
+  part: (_plan, host) => k3sNode(host),
   look: () => ({}),
   plan: (_observed, node) =>
     change(

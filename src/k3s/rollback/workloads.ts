@@ -1,11 +1,12 @@
-import { argumentsOf, flag, list } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
 import { sh } from '../../core/shell.ts';
 import { type ApiFact, askEach, askStable, type Fact } from '../../engine/fact.ts';
 import { hostless } from '../../engine/phrase.ts';
 import { change, unchanged } from '../../engine/step.ts';
 import { importsInCluster } from '../node/import-watch.ts';
-import { k3sStep } from '../node-view/k3s-step.ts';
 import { k3sNode } from '../node-view/node.ts';
+import { restoreStep } from '../restore/restore-step.ts';
+import { changesVersion } from '../restore/rules/restore-plan.ts';
 import { type Baseline, baselineOf, shortfalls } from '../workloads/baseline.ts';
 import { controlledWait, type Decision, type Poll } from '../workloads/controlled-wait.ts';
 import { newestRecord, recordPath, rolloutRecord } from '../workloads/facts/rollout-record.ts';
@@ -15,9 +16,8 @@ import { areStarting, shortfallText, unreadableText } from '../workloads/unavail
 import { withUnavailable } from '../workloads/workload-state.ts';
 import { workloadsNotBack, workloadsStillDown } from './error-codes.ts';
 
-export const k3sRollbackBaselineStep = k3sStep({
+export const k3sRollbackBaselineStep = restoreStep({
   name: 'k3s_rollback_baseline',
-  module: { isReplaceable: true },
   nodeEffect: 'live',
   summary:
     'The rollback replaces an unfinished rollout in the record of the server. Its baseline has the workloads that are available now, or were before that rollout.',
@@ -25,7 +25,13 @@ export const k3sRollbackBaselineStep = k3sStep({
   args: argumentsOf([], {
     ended: flag('Whether the rollback has ended, so that the record is removed instead.'),
   }),
-  examples: ['- k3s_rollback_baseline:\n'],
+  part(plan, _host, { ended = false }) {
+    // After its restore, the workloads of the snapshot would be the baseline.
+    const isDue = ended
+      ? plan.version?.started !== undefined
+      : changesVersion(plan) && plan.source.data !== 'restored';
+    return isDue ? { ended } : undefined;
+  },
   look({ ended }, host) {
     const { servers, settings } = k3sNode(host);
     return {
@@ -110,26 +116,21 @@ export function awaitWorkloads(
     : { warning: workloadsStillDown({ shortfalls: shortfallText(others) }) };
 }
 
-export const k3sRollbackWorkloadsStep = k3sStep({
+export const k3sRollbackWorkloadsStep = restoreStep({
   name: 'k3s_rollback_workloads',
-  module: { isReplaceable: true },
   readsOnly: true,
   summary:
     'Waits until the restored workloads are available, with containers that have started since the rollback.',
   does: hostless('wait for the workloads'),
-  args: argumentsOf(['nodes'], {
-    nodes: list('The Nodes whose containers the rollback has ended.'),
-    accept: flag('Whether a workload of the baseline may stay unavailable.'),
-  }),
-  examples: ['- k3s_rollback_workloads: {nodes: [server-1]}\n'],
+  part: ({ version }) => version,
   look: () => ({ record: askStable(rolloutRecord) }),
-  plan({ record }, { nodes, accept }, host) {
+  plan({ record }, { nodesWithoutPods, acceptsUnavailable }, host) {
     const { workloadGate, workloadExempt, workloadTimeoutS } = k3sNode(host).settings;
     if (!workloadGate) return unchanged('workload_gate is false');
-    const baseline = accept ? [] : (newestRecord([record])?.rollout?.baseline ?? []);
+    const baseline = acceptsUnavailable ? [] : (newestRecord([record])?.rollout?.baseline ?? []);
     const wait = controlledWait({
       what: 'the workloads',
-      fact: workloadsSinceRollback(workloadExempt, nodes),
+      fact: workloadsSinceRollback(workloadExempt, nodesWithoutPods),
       about: host.name,
       deadlineMs: workloadTimeoutS * 1000,
       delay: importsInCluster(k3sNode(host)),

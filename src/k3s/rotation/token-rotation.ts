@@ -1,24 +1,16 @@
-import { localSecretText } from '../../ansible/facts/local-text.ts';
-import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
-import { Secret } from '../../core/secrets/secret.ts';
 import { sh } from '../../core/shell.ts';
 import type { Run } from '../../engine/action.ts';
-import { ask, askControl } from '../../engine/fact.ts';
-import { impactCheck } from '../../engine/impact.ts';
 import { hostless } from '../../engine/phrase.ts';
 import { change, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
 import { keepToken, newestOldToken } from '../facts/old-tokens.ts';
 import { sameContentFunction } from '../facts/same-content.ts';
-import { type ServerData, serverData } from '../facts/server-data.ts';
+import type { ServerData } from '../facts/server-data.ts';
 import { ownServerOf } from '../node/own-server.ts';
 import { askIdentities } from '../node/record-writes.ts';
-import { k3sStep } from '../node-view/k3s-step.ts';
-import { k3sNode } from '../node-view/node.ts';
 import { nodeStep } from '../node-view/node-step.ts';
 import { askServerData, askService } from '../node-view/queries.ts';
 import type { ObservedIdentities } from '../planner/cluster-identity.ts';
-import { passwordOf } from '../rules/membership.ts';
 import { ownServerCommand } from '../rules/own-server.ts';
 import { closeRotation, openRotation, phaseOn } from './rotation-record.ts';
 
@@ -111,35 +103,5 @@ export const k3sTokenRotationEndStep = nodeStep<ObservedRotation>({
     } = closeRotation(observed.identities, 'token', node.host);
     if (first === undefined) return unchanged('there is no rotation to finish');
     return change('all nodes have the new token', [first, ...rest], { after: { identities } });
-  },
-});
-
-const notedArgs = argumentsOf(['path'], {
-  path: text('The file on the control node, which only its owner can read. Empty: no file is written.'),
-});
-
-export const k3sTokenNotedStep = k3sStep({
-  name: 'k3s_token_noted',
-  nodeEffect: 'live',
-  writesLocally: true,
-  summary: 'A file on the control node contains the token of the cluster, in the short form for inventories.',
-  does: ({ path }) => hostless(path ? `save the token to ${path}` : 'save the token'),
-  args: notedArgs,
-  examples: ['- k3s_token_noted: {path: .fleet/lab.token}\n'],
-  mayImpact: ({ path }) => (path === '' ? [] : [impactCheck({}, () => ({ localFiles: [path] }))]),
-  look: (args, host) => ({
-    data: ask(serverData(k3sNode(host).settings)),
-    noted: askControl(localSecretText(args.path)),
-  }),
-  plan(observed, args) {
-    if (args.path === '') return unchanged('the inventory contains no token');
-    if (observed.data.token === undefined) return refuse('the server has no token', 'See fleet status.');
-    const desired = `${passwordOf(observed.data.token)}\n`;
-    if (observed.noted?.reveal() === desired) return unchanged(`${args.path} contains the token`);
-    return change(
-      `${args.path} does not contain the token`,
-      [{ kind: 'save', path: args.path, content: new Secret(desired), mode: '0600' }],
-      { after: { noted: new Secret(desired) } },
-    );
   },
 });

@@ -81,3 +81,19 @@ export function unsetAddressVariables({ setting }: AdvisedNode): string | undefi
 }
 
 export const keepData = 'Delete nothing in the data directory of k3s by hand, except old snapshots.';
+
+export function ifLost(gone: readonly string[], command: string): string {
+  return `Bring ${listed(gone)} back, or correct the inventory. Only for machines that are off and lost for good: ${command}.`;
+}
+
+export interface NeededRecovery {
+  readonly gone: readonly string[];
+  readonly faults: readonly { readonly host: string; readonly reason: string }[];
+}
+
+export function faultsText({ gone, faults }: NeededRecovery): string {
+  return [
+    ...gone.map((host) => `${host} does not answer`),
+    ...faults.map(({ host, reason }) => `${host}: ${reason}`),
+  ].join('; ');
+}

@@ -342,6 +342,13 @@ describe('how a node joins its cluster', () => {
       { server: 'https://10.0.0.2:6443', 'tls-san+': ['10.0.0.1'] },
     ],
     [
+      'a wiped first one that the endpoint names',
+      's1',
+      { ...three, vars: { api_endpoint: 's1' } },
+      all(wiped, member, member),
+      { server: 'https://10.0.0.2:6443', 'tls-san+': ['s1', '10.0.0.1'] },
+    ],
+    [
       'one that joins through the endpoint for all',
       's3',
       { ...three, vars: { api_endpoint: 'vip.example.org', api_port: 8443 } },

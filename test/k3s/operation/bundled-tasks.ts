@@ -6,15 +6,21 @@ import type { Task } from '../../../src/engine/play.ts';
 import { allEntries } from '../../../src/engine/tasks/entries.ts';
 import { allSteps, stepNamed } from '../../../src/k3s/all-steps/step-library.ts';
 import type { OperationInputs } from '../../../src/k3s/inventory/operation-inputs.ts';
-import { planFor, requests } from '../restore/rules/restore-requests.ts';
+import { planFor, requests, variablesFor } from '../restore/rules/restore-requests.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
 
 /** The playbooks that a command runs. All others are imported by these. */
 export const operationPlaybooks = [
-  ...['reboot', 'recover', 'remove', 'repair', 'reset', 'restart', 'restore', 'restore-back', 'rollback'],
+  ...['reboot', 'remove', 'repair', 'reset', 'restart', 'restore'],
   ...['rotate-ca', 'rotate-certs', 'rotate-encryption-keys', 'rotate-token'],
   ...['site', 'start', 'stop', 'system-upgrade', 'upgrade'],
 ];
+
+const restorePlan = planFor({
+  ...requests.rollback,
+  newToken: new Secret('the-token-of-a-rotation'),
+  snapshotAfterwards: 'after',
+});
 
 /** Enough for every task of every playbook, in a cluster with the server `s1` and the agent `a1`. */
 export const sampleInputs: OperationInputs = {
@@ -24,11 +30,7 @@ export const sampleInputs: OperationInputs = {
   speaker: ['s1'],
   rotate_on: 's1',
   rotate_note: '',
-  restore_plan: {
-    ...planFor(requests.rollback),
-    newToken: new Secret('the-token-of-a-rotation'),
-    snapshotAfterwards: 'after',
-  },
+  restore_plan: restorePlan,
 };
 
 /** The tasks of one of fleet's playbooks in their order, each with the name of its play. */
@@ -38,7 +40,7 @@ export async function bundledTasks(
 ): Promise<readonly (Task & { readonly play: string })[]> {
   const plays = await compilePlaybook(bundledPlaybook(playbook), {
     fleet: fleet ?? (await nodesOf({ servers: ['s1', 's2'], agents: ['a1'] }))('s1').fleet,
-    extraVars: { [OPERATION_INPUTS]: sampleInputs },
+    extraVars: { ...variablesFor(restorePlan), [OPERATION_INPUTS]: sampleInputs },
     steps: { allSteps, stepNamed },
   });
   return plays.flatMap(({ name, tasks }) =>

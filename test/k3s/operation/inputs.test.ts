@@ -122,20 +122,21 @@ test('fleet play takes inputs from -e and from the playbook, and its own variabl
           - lookup('input', 'stop_pods') is sameas false
           - lookup('input', 'allow_removed_apis') is sameas true and allow_removed_apis | bool
           - lookup('input', 'reboot_if_needed') is sameas true
-          - lookup('input', 'restore_target') == 's1' == restore_target
+          - lookup('input', 'rotate_on') == 's1' == rotate_on
 `,
   );
-  const extra = ['-e', 'stop_pods=false allow_removed_apis=yes restore_target=s1'];
+  const extra = ['-e', 'stop_pods=false allow_removed_apis=yes rotate_on=s1'];
   const { code, out, err } = fleet(['play', 'own.yml', '-i', 'hosts', '--check', ...extra], { cwd });
   expect(code, err).toBe(0);
   expect(out).toContain('1 checked');
-  expect(err).not.toMatch(/allow_removed_apis|restore_target/);
+  expect(err).not.toMatch(/allow_removed_apis|rotate_on/);
 });
 
-test('steps know that the data is replaced from a copy of rollback.yml, but not from the inventory', async () => {
-  const host = (await nodesOf({ vars: { rollback_begun: {}, replaces_data: true } }))('s1');
-  expect(replacesData(host)).toBe(false);
-  expect(replacesData({ ...host, vars: host.vars.with({ rollback_begun: {} }) })).toBe(true);
+test('no variable tells the steps that the data is replaced', async () => {
+  const restore_plan = planFor(requests.restore);
+  const host = (await nodesOf())('s1');
+  expect(replacesData({ vars: host.vars.with({ restore_plan }) })).toBe(false);
+  expect(replacesData((await nodesOf({ inputs: { restore_plan } }))('s1'))).toBe(true);
 });
 
 test('a word from -e is a list of one for a step that reads a list', async () => {

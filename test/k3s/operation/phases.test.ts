@@ -35,7 +35,15 @@ test('the playbooks read only declared inputs, variables of the inventory, and t
   const known = new Set([
     ...Object.keys(k3sVariables),
     ...found(all, /register: (\w+)/g),
-    ...['inventory_hostname', 'groups', 'item', 'omit', 'ansible_check_mode', 'ansible_failed_result'],
+    ...[
+      'hosts_to',
+      'inventory_hostname',
+      'groups',
+      'item',
+      'omit',
+      'ansible_check_mode',
+      'ansible_failed_result',
+    ],
     ...['lookup', 'if', 'else', 'and', 'or', 'not', 'in', 'is', 'defined', 'attribute', 'true', 'false'],
   ]);
   const names = new Set(found(expressions, /\b([a-z_]\w*)/g));
@@ -44,11 +52,10 @@ test('the playbooks read only declared inputs, variables of the inventory, and t
   expect(Object.keys(operationInputs).filter((name) => known.has(name))).toEqual([]);
 });
 
-test('every command that brings a cluster back runs the phases of restore.yml, which read only its plan', () => {
-  for (const playbook of ['restore-back', 'recover', 'rollback'])
-    expect(filesOf(playbook)).toEqual([playbook, ...filesOf('restore')]);
+test('the playbooks of a restore read no input: their steps read the plan', () => {
   const own = filesOf('restore').filter((file) => !filesOf('site').includes(file));
-  expect(new Set(own.flatMap((file) => inputsIn(texts.get(file))))).toEqual(new Set(['restore_plan']));
+  expect(own).toContain('restore-settings');
+  expect(own.flatMap((file) => inputsIn(texts.get(file)))).toEqual([]);
 });
 
 test('a rollback ends as site.yml does', async () => {
@@ -59,5 +66,5 @@ test('a rollback ends as site.yml does', async () => {
   const ofUp = await endOf('site');
   expect(ofUp).toEqual(expect.arrayContaining(['Share the virtual address', "Check k3s' own add-ons"]));
   const own = ['Wait for the workloads', 'Remove the baseline of the workloads'];
-  expect(await endOf('rollback')).toEqual(ofUp.toSpliced(-2, 0, ...own));
+  expect(await endOf('restore')).toEqual(ofUp.toSpliced(-2, 0, ...own));
 });

@@ -12,6 +12,7 @@ import { k3sRestoreSqliteStep } from '../../../src/k3s/restore/restore-sqlite.ts
 import { hasProgram } from '../../fleet/programs.ts';
 import { seed } from '../../up/random-moments.ts';
 import { install, onScratchHost, script, scriptsOf, tracesQuery, useBusybox } from '../node/scratch-host.ts';
+import { restoreOf } from '../restore/rules/restore-requests.ts';
 import { identitiesOf, reporting, restoreOnS1, withRecordIn } from '../rules/identities-of.ts';
 import { nodesOf, scriptsIn } from '../rules/inventory-of.ts';
 import { member, stopped } from '../rules/seen-of.ts';
@@ -182,7 +183,8 @@ test('a restore and its undoing leave them too, and move all data of the server'
   await fc.assert(
     fc.asyncProperty(layouts, fc.boolean(), async (layout, isSqlite) => {
       const { setup, check } = disksOf(layout);
-      const host = (await nodesOf({ vars: { k3s_server_location: layout.data } }))('s1');
+      const inputs = restoreOf({ isSqlite });
+      const host = (await nodesOf({ vars: { k3s_server_location: layout.data }, inputs }))('s1');
       const run = (step: AnyStep, keptFolders: readonly string[] = []): string =>
         script(
           withRecordIn(
@@ -190,7 +192,7 @@ test('a restore and its undoing leave them too, and move all data of the server'
             scriptsIn(
               step.plan(
                 { service: stopped, data: member, identities: reporting(identities, { keptFolders }) },
-                { stamp, snapshot: 'x' },
+                {},
                 host,
               ),
             ),

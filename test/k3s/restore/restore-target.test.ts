@@ -3,12 +3,12 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { identifyCluster } from '../../../src/k3s/planner/cluster-identity.ts';
+import { otherDatastore } from '../../../src/k3s/restore/error-codes.ts';
 import {
   nameOnServer,
   refuseOtherDatastore,
   restoreTargetOf,
 } from '../../../src/k3s/restore/restore-target.ts';
-import { otherDatastore } from '../../../src/k3s/snapshots/error-codes.ts';
 import type { ServerState } from '../../../src/k3s/snapshots/server-states.ts';
 import { emptyFolder, fleet } from '../../cli/run-fleet.ts';
 import { identitiesOf, restoreOnS1 } from '../rules/identities-of.ts';

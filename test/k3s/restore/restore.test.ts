@@ -29,6 +29,7 @@ import { k3sRestoreEndStep, k3sRestoreOverStep } from '../../../src/k3s/restore/
 import { k3sRestoreResetStep } from '../../../src/k3s/restore/restore-reset.ts';
 import { k3sRestoreStartedStep } from '../../../src/k3s/restore/restore-started.ts';
 import { k3sRestoreStoppedStep } from '../../../src/k3s/restore/restore-stopped.ts';
+import type { SnapshotSource } from '../../../src/k3s/restore/rules/restore-plan.ts';
 import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
 import { assessed } from '../../engine/assessed.ts';
 import { readFrom } from '../../kubernetes/api-with.ts';
@@ -40,8 +41,15 @@ import {
   restoreOnS1,
   withRecordIn,
 } from '../rules/identities-of.ts';
-import { type AnyPlan, type Nodes, nodesOf, scriptsIn } from '../rules/inventory-of.ts';
-import { running as active, member as running, serverNode, stopped } from '../rules/seen-of.ts';
+import { type AnyPlan, decided, type Nodes, nodesOf, scriptsIn } from '../rules/inventory-of.ts';
+import {
+  running as active,
+  noConfigFiles,
+  member as running,
+  serverNode,
+  stopped,
+} from '../rules/seen-of.ts';
+import { restoreOf } from './rules/restore-requests.ts';
 
 const stamp = '20261121-003000';
 const snapshot = 'nightly-s1-1';
@@ -75,18 +83,19 @@ const three: Nodes = { servers: ['s1', 's2', 's3'] };
 
 async function planned(
   step: AnyStep,
-  args: object,
+  { gone, stamp: other = stamp, ...source }: Partial<SnapshotSource> & { gone?: string[]; stamp?: string },
   observed: object,
   on = 's1',
   nodes = three,
 ): Promise<AnyPlan> {
-  const host: HostView = (await nodesOf(nodes))(on);
-  return step.plan(observed, args, host) as AnyPlan;
+  const inputs = restoreOf({ name: snapshot, ...source }, { gone, stamp: other });
+  const host: HostView = (await nodesOf({ ...nodes, inputs }))(on);
+  return step.plan(observed, {}, host) as AnyPlan;
 }
 
 describe('stopping servers for a restore', () => {
   const stop = (service: InUse, identities: ObservedIdentities, on: string) =>
-    planned(k3sRestoreStoppedStep, { target: 's1' }, { service, identities }, on);
+    planned(k3sRestoreStoppedStep, {}, { service, identities }, on);
   const generation = { generation: 'restored', ancestors: ['initial'] };
   const operation = { restore: { ...restoreOnS1, phase: 'started' as const } };
   const withStale = new Map(closed).set('s1', recordedServer('s1', { ...generation, operation }));
@@ -104,6 +113,18 @@ describe('stopping servers for a restore', () => {
     expect((await stop(service, identities, on)).verdict).toBe(verdict);
   });
 
+  it('with its pods, a node stops again in a run that goes on, and no longer starts at boot', async () => {
+    const host = (await nodesOf({ ...three, inputs: restoreOf({}) }))('s2');
+    const plan = decided(
+      k3sRestoreStoppedStep,
+      { service: stopped, identities: at('started'), there, ...noConfigFiles },
+      host,
+      { pods: true },
+    );
+    expect(plan).toMatchObject({ does: ['stop k3s and its pods'], dangers: [{ kind: 'interrupts' }] });
+    expect(scriptsIn(plan)).toMatch(/systemctl disable.*stop/s);
+  });
+
   it('a server is held before it stops, and one that is stopped is only held', async () => {
     expect(scriptsIn(await stop(active, at('begun'), 's1'))).toMatch(/"isHeld": true.*stop/s);
     expect(await stop(stopped, at('begun'), 's1')).toMatchObject({ does: ['keep k3s from starting'] });
@@ -112,7 +133,7 @@ describe('stopping servers for a restore', () => {
 
 describe('the database of another server', () => {
   const aside = (state: ServerData, service = stopped, identities = at('begun')) =>
-    planned(k3sRestoreAsideStep, { stamp }, { service, data: state, identities }, 's2');
+    planned(k3sRestoreAsideStep, {}, { service, data: state, identities }, 's2');
 
   const inPlace = (server: string) =>
     readdirSync(server)
@@ -134,7 +155,7 @@ describe('the database of another server', () => {
       const observed = { service: stopped, data: state, identities: withMove(at('begun'), state) };
       execFileSync('sh', [
         '-c',
-        withRecordIn(folder, scriptsIn(await planned(step, { stamp }, observed, 's2', { ...three, vars }))),
+        withRecordIn(folder, scriptsIn(await planned(step, {}, observed, 's2', { ...three, vars }))),
       ]);
     };
     return { server, aside: join(server, `db-before-restore-${stamp}`), run };
@@ -232,7 +253,7 @@ describe('resetting etcd', () => {
     ...more,
   });
   const reset = (more: object = {}, nodes: Nodes = three, args: object = {}) =>
-    planned(k3sRestoreResetStep, { snapshot, stamp, ...args }, observed(more), 's1', nodes);
+    planned(k3sRestoreResetStep, args, observed(more), 's1', nodes);
 
   it('runs k3s once with the arguments of its unit, without a token in the command line', async () => {
     const script = scriptsIn(await reset());
@@ -254,7 +275,7 @@ describe('resetting etcd', () => {
     expect(scriptsIn(await reset({}, { ...three, vars }))).toContain(
       `--etcd-s3=false "$@"\n}\n(exec_reset --cluster-reset-restore-path=/backup/${snapshot})`,
     );
-    expect(scriptsIn(await reset({}, { ...three, vars }, { stored: true }))).toContain(
+    expect(scriptsIn(await reset({}, { ...three, vars }, { isStored: true }))).toContain(
       `--cluster-reset "$@"\n}\n(exec_reset --cluster-reset-restore-path=${snapshot})`,
     );
   });
@@ -314,7 +335,7 @@ ${more.fails === true ? 'exit 1' : 'mkdir -p db/etcd/member/wal; touch db/etcd/m
     const plan = await reset(
       { there: installed },
       { ...three, vars },
-      { snapshot: name, stored: more.stored },
+      { name, isStored: more.stored === true },
     );
     const script = withRecordIn(root, scriptsIn(plan))
       .replaceAll('/usr/local/bin/k3s', k3s)
@@ -428,18 +449,14 @@ describe('the beginning', () => {
     args: object = {},
     local?: object,
   ) =>
-    planned(
-      k3sRestoreBeginStep,
-      { snapshot, stamp, ...args },
-      {
-        identities,
-        generation: 'new',
-        spaces: new Map(),
-        there,
-        snapshots: { folder: `${data}/server/db/snapshots`, files },
-        ...local,
-      },
-    );
+    planned(k3sRestoreBeginStep, args, {
+      identities,
+      generation: 'new',
+      spaces: new Map(),
+      there,
+      snapshots: { folder: `${data}/server/db/snapshots`, files },
+      ...local,
+    });
 
   it.each([
     ['no room for a write-ahead log', closed, {}, 'NO_SPACE'],
@@ -488,7 +505,7 @@ describe('the beginning', () => {
     const plans = [
       await planned(
         k3sRestoreBeginStep,
-        { snapshot, stamp, gone },
+        { gone },
         { identities: closed, generation: 'new', spaces: new Map(), there, snapshots },
       ),
       await planned(
@@ -569,7 +586,7 @@ describe('fleet up', () => {
 
 describe('going back', () => {
   const back = (state: ServerData, identities = at('begun')) =>
-    planned(k3sRestoreBackStep, { stamp }, { service: stopped, identities: withMove(identities, state) });
+    planned(k3sRestoreBackStep, {}, { service: stopped, identities: withMove(identities, state) });
 
   it.each<[string, ServerData, ObservedIdentities, object]>([
     ['a database that was moved aside', moved, at('begun'), { verdict: 'change', does: undefined }],

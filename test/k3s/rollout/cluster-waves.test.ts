@@ -18,6 +18,7 @@ import { podTrafficCuts } from '../../../src/k3s/settings/fetched-settings.ts';
 import { rolloutRecord } from '../../../src/k3s/workloads/facts/rollout-record.ts';
 import { ApiFailure } from '../../../src/kubernetes/api-failure.ts';
 import { readFrom } from '../../kubernetes/api-with.ts';
+import { requests, variablesFor } from '../restore/rules/restore-requests.ts';
 import { type Nodes, nodesOf } from '../rules/inventory-of.ts';
 import { app, type Cells, crashing, node as nodeRow, servedOf } from '../workloads/objects.ts';
 
@@ -679,8 +680,12 @@ describe('restarts, rotations, restores and system upgrades', () => {
   /** The waves of each rolling play of a bundled playbook, if a step restarts k3s on each of its hosts. */
   async function wavesOf(playbook: string, situation: Situation, step = 'k3s_running'): Promise<string[]> {
     const { fleet } = (await nodesOf(situation))('s1');
-    const extraVars = { rotate_on: 's1', restore_target: 's1', restore_stamp: '1' };
-    const path = bundledPlaybook(playbook);
+    const request = { restore: requests.restore, back: requests.back }[playbook];
+    const extraVars =
+      request === undefined
+        ? { rotate_on: 's1' }
+        : variablesFor({ ...request, servers: situation.servers ?? [], agents: situation.agents ?? [] });
+    const path = bundledPlaybook(request === undefined ? playbook : 'restore');
     const plays = await compilePlaybook(path, {
       fleet,
       scope: fleet.vars.with(extraVars),
@@ -722,7 +727,7 @@ describe('restarts, rotations, restores and system upgrades', () => {
 
   it.each([
     ['rotate-encryption-keys', ['s1', 's2', 's3', 's2', 's3']],
-    ['restore-back', ['s1', 's2', 's3']],
+    ['back', ['s1', 's2', 's3']],
   ])('%s takes one server at a time, also outside of the maintenance window', async (playbook, servers) => {
     const situation = { ...whole, vars: { maintenance_window: 'Sun 02:00-05:00' } };
     expect(await wavesOf(playbook, situation, 'k3s_service')).toEqual(each(...servers));

@@ -9,6 +9,7 @@ import type { FileAccess } from '../../../src/k3s/facts/file-access.ts';
 import type { InUse } from '../../../src/k3s/facts/in-use.ts';
 import type { Installation } from '../../../src/k3s/facts/installation.ts';
 import type { ServerData } from '../../../src/k3s/facts/server-data.ts';
+import { k3sTokenHeldStep } from '../../../src/k3s/node/token-held.ts';
 import {
   k3sCaRotationEndStep,
   k3sCaRotationOverStep,
@@ -16,7 +17,6 @@ import {
 } from '../../../src/k3s/rotation/ca-rotation.ts';
 import { k3sEncryptionBegunStep, k3sEncryptionKeysStep } from '../../../src/k3s/rotation/encryption-keys.ts';
 import { k3sEncryptionRotatableStep } from '../../../src/k3s/rotation/encryption-rotatable.ts';
-import { k3sTokenHeldStep } from '../../../src/k3s/rotation/token-held.ts';
 import { k3sTokenMovableStep } from '../../../src/k3s/rotation/token-movable.ts';
 import { k3sTokenRotationStep } from '../../../src/k3s/rotation/token-rotation.ts';
 import { parseVersion } from '../../../src/k3s/rules/version.ts';

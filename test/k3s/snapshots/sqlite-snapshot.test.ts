@@ -20,6 +20,7 @@ import { nodePrograms } from '../../../src/k3s/preflight/rules/node-programs.ts'
 import { k3sRestoreSqliteStep, k3sRestoreUnpackedStep } from '../../../src/k3s/restore/restore-sqlite.ts';
 import { saveSqlite } from '../../../src/k3s/snapshots/save-sqlite.ts';
 import { emptyFolder } from '../../cli/run-fleet.ts';
+import { restoreOf, variablesFor } from '../restore/rules/restore-requests.ts';
 import { identitiesOf, restoreOnS1, withRecordIn } from '../rules/identities-of.ts';
 import { type AnyPlan, nodesOf, scriptsIn } from '../rules/inventory-of.ts';
 import { member, stopped } from '../rules/seen-of.ts';
@@ -131,22 +132,14 @@ describe('restoring SQLite', () => {
     const phase = () => JSON.parse(readFileSync(record, 'utf8')).operation.restore?.phase;
     const run = (plan: AnyPlan) =>
       spawnSync('sh', ['-c', withRecordIn(made.data, scriptsIn(plan))], { encoding: 'utf8' });
+    const restoring = (given?: Secret) => ({
+      ...made.view,
+      vars: made.view.vars.with(variablesFor(restoreOf({ name, isSqlite: true, token: given }).restore_plan)),
+    });
     const unpack = (given?: Secret, moved: Partial<ServerData> = {}) =>
-      run(
-        k3sRestoreUnpackedStep.plan(
-          { data: { ...data, ...moved }, identities },
-          { snapshot: name, token: given },
-          made.view,
-        ),
-      );
+      run(k3sRestoreUnpackedStep.plan({ data: { ...data, ...moved }, identities }, {}, restoring(given)));
     const restore = () =>
-      run(
-        k3sRestoreSqliteStep.plan(
-          { identities, service: stopped, data },
-          { snapshot: name, stamp },
-          made.view,
-        ),
-      );
+      run(k3sRestoreSqliteStep.plan({ identities, service: stopped, data }, {}, restoring()));
     return { ...made, name, phase, unpack, restore, aside: join(folder, `db-before-restore-${stamp}`) };
   };
 

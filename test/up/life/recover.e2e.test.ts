@@ -116,7 +116,7 @@ describe('three servers and an agent', () => {
     const before = await state();
     await machines.powerOff(['server-1', 'server-2']);
     await untilStatusSays(`fleet ${withoutTwo}`);
-    await killAt('Reset etcd to this member', [...withoutTwo.split(' '), ...confirmed]);
+    await killAt('Reset etcd', [...withoutTwo.split(' '), ...confirmed]);
     await ends(1, 'status', `Finish it: \`fleet ${withoutTwo}\``);
     const result = await recoverWithPlan(['server-1', 'server-2']);
     expect(result).toMatchObject({

@@ -1,3 +1,4 @@
+import { urlHost } from '../../../core/host-address.ts';
 import { listed } from '../../../core/words.ts';
 import { dangerSubject, type KnownDanger } from '../../../engine/danger.ts';
 
@@ -47,6 +48,10 @@ export interface SilentPort {
   readonly port: number;
   /** The inventory gives the machine this address, so even a refused connection shows that it is on. */
   readonly isListed: boolean;
+}
+
+export function placeOf({ address, port }: SilentPort): string {
+  return `${urlHost(address)}:${port}`;
 }
 
 /** What `fleet recover` has decided, and on what evidence. */

@@ -2,7 +2,7 @@ import type { Secret } from '../../../core/secrets/secret.ts';
 import type { KnownDanger } from '../../../engine/danger.ts';
 import type { RecoveryDecision } from './recovery-decision.ts';
 
-/** A restore, a recovery and a rollback each make one request. Its plan names the hosts of the phases of playbooks/restore.yml. */
+/** A restore, a recovery and a rollback each make one request. With the hosts that take part, it is the plan that the steps read. */
 
 type Names = readonly string[];
 
@@ -73,82 +73,13 @@ export interface RestoreRequest {
   readonly tokenFile?: string | undefined;
 }
 
-/** The hosts of each phase, in the order of the phases. */
-interface PhaseHosts {
-  /** The inventory must not have changed their fixed settings. */
-  readonly checked: Names;
-  /** Get k3s: the version of the request, a first installation, and the version of the source. */
-  readonly versioned: Names;
-  readonly newServers: Names;
-  readonly upgraded: Names;
-  /** Learn the present addresses of the others. */
-  readonly readdressed: Names;
-  /** Stop with their pods, and get the other binary. */
-  readonly switching: Names;
-  /** Who stops before the source gets its data, and who of them loses the database then. */
-  readonly stopping: Names;
-  readonly emptied: Names;
-  /** Get their earlier databases back. */
-  readonly returning: Names;
-  /** Have seen data that the cluster no longer has. */
-  readonly restartedAgents: Names;
-  /** Keep their databases, and start together with the source. */
-  readonly keeping: Names;
-  /** Lose their databases even if those are of the present generation. */
-  readonly replaced: Names;
-  /** Restart together, with the credentials of an unfinished rotation. */
-  readonly reloaded: Names;
-  /** The servers that start one at a time, and who of them joins the source. */
-  readonly starting: Names;
-  readonly joining: Names;
-  /** Get from the inventory: the manifests, the config, and the unit with its files. */
-  readonly outdated: Names;
-  readonly reconfigured: Names;
-  readonly reinstalled: Names;
-  readonly agents: Names;
-  /** The nodes that must be ready before the operation is closed. */
-  readonly finishing: Names;
-}
-
-export interface RestorePlan extends RestoreRequest, PhaseHosts {
-  readonly isOnEmpty: boolean;
-  readonly gone: Names;
-  readonly departed: Names;
-  /** Kubeconfigs may have the CA or the address of another cluster now. */
-  readonly hasOtherData: boolean;
-  /** The server that held `api_vip` may be lost. */
-  readonly movesApiVip: boolean;
-  readonly awaitsWorkloads: boolean;
-}
-
 /** The hosts that take part, in inventory order. */
 export interface Participants {
   readonly servers: Names;
   readonly agents: Names;
 }
 
-const nobody: PhaseHosts = {
-  checked: [],
-  versioned: [],
-  newServers: [],
-  upgraded: [],
-  readdressed: [],
-  switching: [],
-  stopping: [],
-  emptied: [],
-  returning: [],
-  restartedAgents: [],
-  keeping: [],
-  replaced: [],
-  reloaded: [],
-  starting: [],
-  joining: [],
-  outdated: [],
-  reconfigured: [],
-  reinstalled: [],
-  agents: [],
-  finishing: [],
-};
+export type RestorePlan = RestoreRequest & Participants;
 
 export const recoveryLabel = 'after-recovery';
 
@@ -158,88 +89,29 @@ export function recoveryRequest(decision: RecoveryDecision, newToken: Secret | u
   return { stamp, source, newToken, snapshotAfterwards: recoveryLabel };
 }
 
-/** A pure function. */
-export function restorePlan(request: RestoreRequest, hosts: Participants): RestorePlan {
-  const { source, version, isOnEmpty = false, gone = [], departed = [] } = request;
-  return {
-    ...request,
-    isOnEmpty,
-    gone,
-    departed,
-    ...nobody,
-    ...hostsForSource(request, hosts),
-    ...(version && hostsForVersion(source, version, hosts)),
-    hasOtherData: source.data !== 'earlier' && source.data !== 'awaited',
-    movesApiVip: 'decision' in source,
-    awaitsWorkloads: version !== undefined && source.data !== 'awaited',
-  };
+/** Set if the source is the database of a server. */
+export function decisionIn({ source }: RestoreRequest): RecoveryDecision | undefined {
+  return 'decision' in source ? source.decision : undefined;
 }
 
-function hostsForSource({ source, isOnEmpty }: RestoreRequest, hosts: Participants): Partial<PhaseHosts> {
-  const { servers, agents } = hosts;
-  const others = servers.filter((host) => host !== source.server);
-  const following = { starting: others, agents, finishing: servers };
-  const joining = { ...following, stopping: servers, emptied: others, joining: others };
-  switch (source.data) {
-    case 'snapshot':
-      return {
-        ...joining,
-        newServers: source.needsK3s ? [source.server] : [],
-        readdressed: isOnEmpty ? agents : [],
-        restartedAgents: agents,
-      };
-    case 'restored':
-      // A server that has joined in the interrupted run is neither stopped nor emptied again.
-      return source.isExternal ? following : { ...joining, keeping: others };
-    case 'member':
-    case 'quorum':
-      return hostsForDecision(source.decision, hosts);
-    case 'earlier':
-      return { returning: servers, ...(isOnEmpty ? {} : { keeping: servers, starting: servers }) };
-    case 'running':
-    case 'awaited':
-      return {};
-  }
+/** Whether a snapshot goes to empty machines. It leaves no other server, because k3s resets etcd to one member. */
+export function replacesServers({ isOnEmpty, source }: RestoreRequest): boolean {
+  return isOnEmpty === true && source.data === 'snapshot';
 }
 
-function hostsForDecision(
-  decision: RecoveryDecision,
-  { servers, agents }: Participants,
-): Partial<PhaseHosts> {
-  const { resets, source, joining, outdated, moved, reconfigured, upgraded, reloaded } = decision;
-  const nodes = [...servers, ...agents];
-  const replaced = decision.replaced.map(({ host }) => host);
-  return {
-    checked: nodes.filter((host) => !outdated.includes(host)),
-    upgraded,
-    readdressed: nodes,
-    // A server with a new address may still vote.
-    stopping: resets ? servers : replaced.filter((host) => !moved.includes(host)),
-    emptied: resets ? servers.filter((host) => host !== source) : [],
-    restartedAgents: decision.restartsAgents ? agents : [],
-    keeping: resets ? [] : decision.voters,
-    replaced,
-    reloaded,
-    starting: servers,
-    joining,
-    outdated,
-    reconfigured,
-    // The arguments of a joining server may still bootstrap a cluster.
-    reinstalled: nodes.filter((host) => reconfigured.includes(host) || joining.includes(host)),
-    agents,
-    finishing: [source],
-  };
+/** The servers that get the data of the source by joining it. */
+export function joiningServers({ source, servers }: RestorePlan): Names {
+  if ('decision' in source) return source.decision.joining;
+  const isSnapshot = source.data === 'snapshot' || (source.data === 'restored' && !source.isExternal);
+  return isSnapshot ? servers.filter((host) => host !== source.server) : [];
 }
 
-/** Every node has stopped for the other version, whatever the source is. */
-function hostsForVersion(
-  { data }: Source,
-  { started, stopping }: VersionChange,
-  { servers, agents }: Participants,
-): Partial<PhaseHosts> {
-  const nodes = [...servers, ...agents];
-  return {
-    ...(data === 'running' ? {} : { checked: nodes, versioned: nodes, switching: stopping }),
-    ...(data === 'awaited' ? {} : { agents: started === undefined ? [] : agents, finishing: nodes }),
-  };
+/** Whether the nodes get the binary of another version. Once the servers run with the restored data, they all have it. */
+export function changesVersion({ version, source }: RestoreRequest): boolean {
+  return version !== undefined && source.data !== 'running';
+}
+
+/** Whether the agents have seen data that the cluster no longer has. */
+export function restartsAgents(request: RestoreRequest): boolean {
+  return request.source.data === 'snapshot' || decisionIn(request)?.restartsAgents === true;
 }

@@ -1,9 +1,11 @@
 import { Secret } from '../../../../src/core/secrets/secret.ts';
+import { OPERATION_INPUTS } from '../../../../src/engine/fleet.ts';
+import { asData } from '../../../../src/engine/tasks/as-data.ts';
+import { phaseHosts } from '../../../../src/k3s/restore/rules/phase-hosts.ts';
 import {
   type RestorePlan,
   type RestoreRequest,
   recoveryRequest,
-  restorePlan,
   type SnapshotSource,
   type VersionChange,
 } from '../../../../src/k3s/restore/rules/restore-plan.ts';
@@ -60,5 +62,15 @@ export const requests = {
 } satisfies Record<string, RestoreRequest>;
 
 export function planFor(request: RestoreRequest): RestorePlan {
-  return restorePlan(request, participants);
+  return { ...request, ...participants };
+}
+
+/** The extra variables with which an operation runs restore.yml. */
+export function variablesFor(plan: RestorePlan): Record<string, unknown> {
+  return asData({ [OPERATION_INPUTS]: { restore_plan: plan }, hosts_to: phaseHosts(plan) });
+}
+
+/** The inputs of a restore of that snapshot on `s1`. */
+export function restoreOf(source: Partial<SnapshotSource>, more: Partial<RestoreRequest> = {}) {
+  return { restore_plan: planFor({ stamp, source: { ...snapshot, token: undefined, ...source }, ...more }) };
 }

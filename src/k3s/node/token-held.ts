@@ -7,11 +7,6 @@ import { type FileAccess, fileAccess, keepingAccess } from '../facts/file-access
 import { type InUse, withPlannedInputs } from '../facts/in-use.ts';
 import type { Installation } from '../facts/installation.ts';
 import { type ServerData, serverData } from '../facts/server-data.ts';
-import { askNewTokenFacts, isEquivalent, type NewTokenFacts, tokenForAgent } from '../node/agent-token.ts';
-import { tokenFile } from '../node/facts/token-file.ts';
-import { setVariable } from '../node/install-environment.ts';
-import { rootFile } from '../node/root-files.ts';
-import { type WrittenToken, writtenTokens } from '../node/written-token.ts';
 import { k3sStep } from '../node-view/k3s-step.ts';
 import { k3sNode } from '../node-view/node.ts';
 import type { K3sNodeView } from '../node-view/node-view.ts';
@@ -19,6 +14,11 @@ import { askInstallation, askService } from '../node-view/queries.ts';
 import { k3sSetting } from '../node-view/written-settings.ts';
 import { ownTokenIn } from '../rules/bootstrap-token.ts';
 import { configPath, unitName } from '../rules/paths.ts';
+import { askNewTokenFacts, isEquivalent, type NewTokenFacts, tokenForAgent } from './agent-token.ts';
+import { tokenFile } from './facts/token-file.ts';
+import { setVariable } from './install-environment.ts';
+import { rootFile } from './root-files.ts';
+import { type WrittenToken, writtenTokens } from './written-token.ts';
 
 const args = argumentsOf(['from'], {
   from: text('The server whose cluster this node joins, with the current token.'),

@@ -2,8 +2,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { copyRoom } from '../../../src/k3s/recovery/facts/copy-room.ts';
-import { availableShells, runIn } from '../../ansible/steps/here.ts';
+import { copyRoom } from '../../../../src/k3s/restore/facts/copy-room.ts';
+import { availableShells, runIn } from '../../../ansible/steps/here.ts';
 
 it.each<[string, string[], number | undefined]>([
   ['db', ['snap/db', 'wal/0.wal'], 300],

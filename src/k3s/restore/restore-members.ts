@@ -7,31 +7,29 @@ import { type EtcdMember, etcdMembers } from '../facts/etcd-members.ts';
 import { etcdFunctions } from '../facts/etcd-requests.ts';
 import { nodeIdentity } from '../facts/node-identity.ts';
 import { k3sNodes } from '../facts/nodes.ts';
-import { decisionOf } from '../inventory/operation-inputs.ts';
 import { strandedVolumes } from '../node/stranded-volumes.ts';
-import { observedNodeName } from '../node-view/node.ts';
-import { nodeStep } from '../node-view/node-step.ts';
+import { k3sNode, observedNodeName } from '../node-view/node.ts';
 import { inDataFolder } from '../node-view/queries.ts';
-import { deleteGoneNodes, goneNodesDeleted } from '../restore/restore-end.ts';
 import { noApiReady } from '../snapshots/error-codes.ts';
-import { withoutRecovery } from './recovery-begin.ts';
+import { deleteGoneNodes, goneNodesDeleted } from './restore-end.ts';
+import { restoreStep } from './restore-step.ts';
+import { decisionIn } from './rules/restore-plan.ts';
 
 /** etcd accepts no new member while a voter is down, so all of them are removed before the first server joins. */
-export const k3sRecoveryMembersStep = nodeStep({
-  name: 'k3s_recovery_members',
+export const k3sRestoreMembersStep = restoreStep({
+  name: 'k3s_restore_members',
   nodeEffect: 'live',
-  module: { isReplaceable: true },
   summary:
     'etcd has no members of lost machines, and no old members of the servers that join again. Only lost machines lose their Nodes.',
   does: 'remove old etcd members and the Nodes of lost machines',
-  look: (node, host) => ({
-    etcd: ask(etcdMembers(node.settings.k3sServerLocation)),
+  part: decisionIn,
+  look: (decision, host) => ({
+    etcd: ask(etcdMembers(k3sNode(host).settings.k3sServerLocation)),
     nodes: ask(k3sNodes),
-    names: askEach(decisionOf(host)?.nodes ?? [], inDataFolder(node, nodeIdentity)),
+    names: askEach(decision.nodes, inDataFolder(k3sNode(host), nodeIdentity)),
   }),
-  plan({ etcd, nodes: listed, names }, node, host) {
-    const decision = decisionOf(host);
-    if (decision === undefined) return withoutRecovery;
+  plan({ etcd, nodes: listed, names }, decision, host) {
+    const node = k3sNode(host);
     if ('unavailable' in listed) return refuseWith(noApiReady({ reason: listed.unavailable }));
     const members = [
       ...new Set(

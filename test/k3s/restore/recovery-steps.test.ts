@@ -1,16 +1,25 @@
 import { describe, expect, it } from 'vitest';
 import { identifyCluster, type ObservedIdentities } from '../../../src/k3s/planner/cluster-identity.ts';
 import { parseReached } from '../../../src/k3s/preflight/facts/reach.ts';
-import { k3sRecoveryBeginStep } from '../../../src/k3s/recovery/recovery-begin.ts';
-import { k3sRecoveryMembersStep } from '../../../src/k3s/recovery/recovery-members.ts';
+import { k3sRestoreBeginStep } from '../../../src/k3s/restore/restore-begin.ts';
+import { k3sRestoreMembersStep } from '../../../src/k3s/restore/restore-members.ts';
 import type { RecoveryDecision } from '../../../src/k3s/restore/rules/recovery-decision.ts';
 import { recoveryRequest } from '../../../src/k3s/restore/rules/restore-plan.ts';
 import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
 import { disk, spaceOn, withFreeKiB } from '../disk/space-fixtures.ts';
-import { planFor } from '../restore/rules/restore-requests.ts';
+import {
+  away,
+  type Found,
+  missing,
+  moved,
+  observedOf,
+  planOf,
+  ready,
+  starting,
+} from '../recovery/observed-of.ts';
 import { actionsIn, decided, nodesOf } from '../rules/inventory-of.ts';
 import { serverNode } from '../rules/seen-of.ts';
-import { away, type Found, missing, moved, observedOf, planOf, ready, starting } from './observed-of.ts';
+import { planFor } from './rules/restore-requests.ts';
 
 const inputsOf = (decision: RecoveryDecision) => ({
   restore_plan: planFor(recoveryRequest(decision, undefined)),
@@ -21,7 +30,7 @@ const silent = [
   { machine: 's3', address: '10.0.0.3', port: 2380, isListed: false },
 ];
 
-describe('k3s_recovery_begin', () => {
+describe('the beginning of a recovery', () => {
   async function begun(servers: Found[], more: object = {}, from?: string) {
     const observed = observedOf(servers);
     const plan = { ...planOf(observed, from), silent };
@@ -29,7 +38,7 @@ describe('k3s_recovery_begin', () => {
     const identities = new Map([...observed.identity.observed].filter(([, server]) => server));
     const room = { neededBytes: 100 };
     return decided(
-      k3sRecoveryBeginStep,
+      k3sRestoreBeginStep,
       { identities, generation: 'next', room, apis: new Map(), reached: new Map(), ...more },
       host,
     );
@@ -71,13 +80,13 @@ describe('k3s_recovery_begin', () => {
   });
 });
 
-it('k3s_recovery_members removes voters last, and deletes only the Nodes of lost machines', async () => {
+it('k3s_restore_members removes voters last, and deletes only the Nodes of lost machines', async () => {
   const observed = observedOf([ready, ready, { hasMoved: true }, moved, away]);
   const plan = planOf(observed);
   const host = (await nodesOf({ servers: plan.nodes, inputs: inputsOf(plan) }))('s1');
   const nodes = ['s1', 's3', 's4', 'fifth'].map((name) => ({ ...serverNode(name), addresses: ['10.0.0.5'] }));
   const facts = { etcd: observed.servers[0]?.etcd, nodes: { nodes }, names: new Map() };
-  expect(decided(k3sRecoveryMembersStep, facts, host)).toMatchObject({
+  expect(decided(k3sRestoreMembersStep, facts, host)).toMatchObject({
     does: [
       ...['s5', 's4', 's3'].map((node) => `remove the etcd member ${node}-00000001`),
       'delete the Node fifth',

@@ -1,0 +1,26 @@
+import { k3sSnapshotStep } from '../snapshots/snapshot.ts';
+import { restoreStep } from './restore-step.ts';
+
+const { nodeEffect = 'live', does, look, plan } = k3sSnapshotStep;
+
+export const k3sRestoreUndoStep = restoreStep({
+  name: 'k3s_restore_undo',
+  summary: 'There is a snapshot of the state before the restore, if a server can save one.',
+  part: ({ undo }, host) =>
+    undo?.server === host.name ? { name: undo.name, required: undo.isRequired } : undefined,
+  nodeEffect,
+  does,
+  look,
+  plan,
+});
+
+export const k3sRestoreSavedStep = restoreStep({
+  name: 'k3s_restore_saved',
+  summary: 'There is a snapshot of the recovered cluster.',
+  part: ({ source, snapshotAfterwards: name }, host) =>
+    name !== undefined && source.server === host.name ? { name } : undefined,
+  nodeEffect,
+  does,
+  look,
+  plan,
+});
