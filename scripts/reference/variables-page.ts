@@ -1,5 +1,5 @@
-import { scopeWords, variableType } from '../../src/cli/commands/explain.ts';
-import { allVariables, type VariableInfo } from '../../src/k3s/inventory/variables.ts';
+import { scopeWords } from '../../src/cli/commands/explain.ts';
+import { allVariables, type VariableInfo, variableNamed } from '../../src/k3s/inventory/variables.ts';
 import { valueWords } from '../../src/ui/schema-words.ts';
 import { cell, code, fence, page, table } from './markdown.ts';
 
@@ -8,8 +8,8 @@ export function variablesPage(): string {
   const all = allVariables();
   const isConnection = ({ scope }: VariableInfo): boolean => scope === 'connection';
   return page('Variables', 'src/k3s/inventory/variables.ts', [
-    'The inventory variables that fleet reads. Any other variable is allowed: templates use them. `fleet explain NAME` shows the same text.',
-    'Values may be spelled in other ways if their meaning is unambiguous: `"6443 "`, `Limited`, `5m` or `1h30m` in place of seconds, `25 %`, names and addresses with blanks in place of commas, environment variables as a dict. Templates then see the usual form. For all other values `fleet validate` says what to write.',
+    'The inventory variables that fleet reads. Any other variable is allowed: templates use them. `fleet explain NAME` shows the same description.',
+    'Values may be spelled in other ways if their meaning is unambiguous: `"6443 "`, `Limited`, `1h30m`, `25 %`, `yes` or `off` in place of true or false, names and addresses with blanks in place of commas. Templates then see the usual form. For all other values `fleet validate` says what to write.',
     '## k3s',
     variableTable(all.filter((info) => !isConnection(info))),
     '## Connection',
@@ -24,7 +24,7 @@ function variableTable(infos: readonly VariableInfo[]): string {
     ['Variable', 'Value', 'For', 'Default', 'Meaning'],
     infos.map((info) => [
       code(info.name),
-      cell(variableType(info)),
+      cell(variableNamed(info.name)?.typeName ?? ''),
       scopeWords[info.scope],
       info.default === undefined ? '' : code(valueWords(info.default)),
       cell(info.description + (info.secret ? ' A secret: shown nowhere.' : '')),

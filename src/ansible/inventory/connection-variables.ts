@@ -56,9 +56,7 @@ export const connectionVariables = {
     example: '-J jump.example.org',
   }),
   ansible_ssh_extra_args: option('Extra arguments for ssh.'),
-  ansible_ssh_host_key_checking: hostKeys(
-    'Whether the host key must be known; host_key_checking has more choices.',
-  ),
+  ansible_ssh_host_key_checking: hostKeys('Whether the host key must be known, as for host_key_checking.'),
   ansible_host_key_checking: hostKeys('Another name for ansible_ssh_host_key_checking.'),
   host_key_checking: hostKeys(
     '`yes`: only known host keys; `accept-new`: unknown ones are added, changed ones refused; `no`: any.',

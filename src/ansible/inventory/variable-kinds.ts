@@ -40,6 +40,8 @@ export interface Variable<
 > extends About<unknown, Default, Setting> {
   /** For validation and editors. `fleet explain --output json` prints it. */
   readonly schema: TSchema;
+  /** The values to write, for the reference. The schema also accepts other spellings of them. */
+  readonly typeName: string;
   readonly default: Default;
   readonly unit: Unit;
   /** The typed and frozen value, or else the default. */
@@ -56,6 +58,7 @@ type Kind<OfKind, Unit = ''> = <
 ) => NoInfer<Variable<undefined extends Default ? Value : Exclude<Value, undefined>, Default, Setting, Unit>>;
 
 function kind<Value, const Unit extends string = ''>(
+  typeName: string,
   schemaOf: (annotations: SchemaOptions) => TSchema,
   readKind: Reader<Value>,
   unit?: Unit,
@@ -66,6 +69,7 @@ function kind<Value, const Unit extends string = ''>(
       ...about,
       default: deepFreeze(about.default),
       schema: schemaOf(annotations),
+      typeName,
       unit: unit ?? '',
       valueIn: (values, name) => deepFreeze(read(values, name)) ?? about.default,
     };
@@ -78,6 +82,7 @@ const anyDict = Type.Record(Type.String(), Type.Unknown());
 
 /** One line of text, or a number. */
 export const text = kind(
+  'text',
   (about) => Type.Union([Type.String(), Type.Number()], about),
   (values, name) => values.text(name),
 );
@@ -88,6 +93,7 @@ export const trimmed: Reader<string | undefined> = (values, name) => values.text
 /** One of some words. */
 export function oneOf<const Word extends string>(choices: readonly Word[]): Kind<Word | undefined> {
   return kind(
+    `one of ${choices.join(', ')}`,
     (about) => Type.Union([Type.String({ enum: choices }), Type.Number()], about),
     (values, name) => values.choice(name, choices),
   );
@@ -95,12 +101,14 @@ export function oneOf<const Word extends string>(choices: readonly Word[]): Kind
 
 /** Text of several lines, or a dict that is converted to YAML. */
 export const yamlText = kind(
+  'YAML text or mapping',
   (about) => Type.Union([Type.String(), anyDict], about),
   (values, name) => values.yaml(name),
 );
 
 /** A whole number, also written as text. */
 export const number = kind(
+  'whole number',
   ({ minimum, maximum, ...rest }) =>
     Type.Union([Type.Integer({ minimum, maximum }), Type.String({ pattern: '^[0-9]+$' })], rest),
   (values, name) => values.number(name),
@@ -108,6 +116,7 @@ export const number = kind(
 
 /** A time in seconds, also written with units: `5m`. */
 export const seconds = kind(
+  'seconds, or a time such as 5m',
   ({ minimum, ...rest }) =>
     Type.Union([Type.Integer({ minimum }), Type.String({ pattern: '^\\s*(?:[0-9.]+ *[A-Za-z]* *)+$' })], {
       ...rest,
@@ -119,6 +128,7 @@ export const seconds = kind(
 
 /** A number from 1, or a percentage: `3` or `25%`. */
 export const amount = kind(
+  'whole number or percentage',
   (about) => Type.Union([Type.Integer({ minimum: 1 }), Type.String({ pattern: '^[1-9][0-9]*%?$' })], about),
   trimmed,
 );
@@ -133,6 +143,7 @@ const flagForms = [
 
 /** A boolean in any spelling of Ansible. */
 export const flag = kind(
+  'true or false',
   (about) => Type.Union(flagForms, about),
   (values, name) => values.flag(name),
 );
@@ -142,6 +153,7 @@ export function flagOr<const Word extends string>(
   choices: readonly Word[],
 ): Kind<Word | boolean | undefined> {
   return kind(
+    `one of true, false, ${choices.join(', ')}`,
     (about) => Type.Union([...flagForms, Type.String({ enum: choices })], about),
     (values, name) => values.wordOrFlag(name, choices),
   );
@@ -151,12 +163,14 @@ const listForms = [Type.Array(Type.Union([Type.String(), Type.Number(), Type.Boo
 
 /** A list of words, or one string with all of them. */
 export const list = kind(
+  'text or list of text',
   (about) => Type.Union(listForms, about),
   (values, name) => values.list(name),
 );
 
 /** Names or addresses: a list, or one string with all of them. */
 export const words = kind(
+  'text or list of text',
   (about) => Type.Union(listForms, { ...about, reading: 'words' }),
   (values, name) => values.list(name),
 );
@@ -167,6 +181,7 @@ export const joined: Reader<string | undefined> = (values, name) => values.list(
 /** A dict of single values, which are read as strings. */
 export function dictOf(value: TSchema): Kind<Readonly<Record<string, string>> | undefined> {
   return kind(
+    'mapping',
     (about) => Type.Record(Type.String(), value, { reading: 'dict', ...about }),
     (values, name) => values.dict(name),
   );
@@ -176,6 +191,7 @@ const scalars = Type.Record(Type.String(), scalar);
 
 /** Environment variables: `NAME=value` strings, or a dict. They are read as such strings. */
 export const assignments = kind(
+  'list of text, or mapping',
   (about) =>
     Type.Union([Type.Array(Type.Union([Type.String(), scalars])), scalars, Type.String()], {
       ...about,
@@ -188,6 +204,7 @@ const untyped: Reader<unknown> = ({ host }, name) => host.vars.get(name);
 
 /** Labels or taints: one string with all of them, a list of strings or dicts, or a dict. */
 export const marks = kind(
+  'text, list or mapping',
   (about) =>
     Type.Union(
       [
@@ -201,16 +218,22 @@ export const marks = kind(
 );
 
 /** A list of dicts. A name may replace a dict. */
-export const dicts = kind((about) => Type.Array(Type.Union([anyDict, Type.String()]), about), untyped);
+export const dicts = kind(
+  'list of mappings or names',
+  (about) => Type.Array(Type.Union([anyDict, Type.String()]), about),
+  untyped,
+);
 
 /** Arguments of a command: a string or a list. */
 export const args = kind(
+  'text or list of text',
   (about) => Type.Union([Type.String(), Type.Number(), Type.Array(Type.String())], about),
   (values, name) => values.args(name),
 );
 
 /** Whether and how host keys are checked: a boolean or a word. */
 export const hostKeyChecking = kind(
+  'one of true, false, accept-new',
   (about) =>
     Type.Union(
       [Type.Boolean(), Type.String({ pattern: '^(?:[Yy]es|[Nn]o|[Tt]rue|[Ff]alse|accept-new|ask|off|on)$' })],
