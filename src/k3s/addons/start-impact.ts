@@ -2,6 +2,7 @@ import { ask, askEach } from '../../engine/fact.ts';
 import { type ImpactCheck, impactCheck } from '../../engine/impact.ts';
 import type { Change, HostView } from '../../engine/step.ts';
 import { k3sNodes } from '../facts/nodes.ts';
+import { isBlank } from '../facts/server-data.ts';
 import { replacesData } from '../inventory/operation-inputs.ts';
 import { answeringServer } from '../node/cluster-nodes.ts';
 import { k3sServiceStep as serviceStep } from '../node/service.ts';
@@ -34,7 +35,7 @@ export const k3sServiceStep: typeof serviceStep = {
       service.state === 'active' &&
       service.newerThanStart.length === 0 &&
       domain?.needsRestart !== true;
-    const isNewCluster = data.datastore === 'none' && answeringServer(nodes) === undefined;
+    const isNewCluster = isBlank(data) && answeringServer(nodes) === undefined;
     return isOnlyEnabled || isNewCluster ? plan : withStartImpact(plan, host, 'inventory');
   },
 };

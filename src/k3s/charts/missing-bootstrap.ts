@@ -1,7 +1,7 @@
 import { askEach, type Queries } from '../../engine/fact.ts';
 import { type Refuse, refuseWith } from '../../engine/step.ts';
 import { k3sNodes } from '../facts/nodes.ts';
-import type { ServerData } from '../facts/server-data.ts';
+import { isBlank, type ServerData } from '../facts/server-data.ts';
 import { chartConflict } from '../inventory/charts/error-codes.ts';
 import { bootstrapProblem } from '../inventory/charts/known/network-plugin.ts';
 import type { ChartProblem } from '../inventory/charts/known/problems.ts';
@@ -40,7 +40,7 @@ export function whyNotBootstrap(server: K3sNodeView, observed: Partial<ObservedN
 
 function mayRunPlugin({ nodes = new Map(), data = new Map() }: Partial<ObservedNetwork>): boolean {
   const listed = answeringServer(nodes)?.nodes;
-  if (listed === undefined) return [...data.values()].some((one) => one?.datastore !== 'none');
+  if (listed === undefined) return [...data.values()].some((one) => one === undefined || !isBlank(one));
   const hasFlannel = listed.some((node) => {
     const settings = node.controlPlane ? reportedSettings(node) : undefined;
     return settings !== undefined && effectiveSetting('flannel-backend', settings) !== 'none';

@@ -1,36 +1,9 @@
 import type { Fact } from '../../engine/fact.ts';
 import { byDirectories, type Finding, reportIn, reportScript, type ServerReport } from './server-report.ts';
 
-/**
- * - `empty`: no database, and no record of one.
- * - `current`: the data of the cluster, or the credentials for a database elsewhere.
- * - `stale`: a restore or a reset has superseded its data.
- * - `foreign`: its data is of another cluster, or of a generation that is neither older nor newer.
- * - `removed`: etcd has removed its member. k3s puts the data aside at its next start.
- * - `damaged`: it had a database, and only files that k3s would not start with are left.
- * - `missing`: it had a database, and nothing of it is left.
- * - `unmounted`: the disk that had its database is not mounted.
- *
- * One server alone cannot show `stale` or `foreign`: `identifyCluster` finds them by comparing the servers that have data.
- */
-export type DataState =
-  | 'empty'
-  | 'current'
-  | 'stale'
-  | 'foreign'
-  | 'removed'
-  | 'damaged'
-  | 'missing'
-  | 'unmounted';
+export type Database = 'etcd' | 'sqlite';
 
-/** What steps read, and predict, of the data of a server. */
-export interface ServerData extends Pick<ServerReport, 'token' | 'agentToken' | 'running'> {
-  readonly state: DataState;
-  /**
-   * The kind of its files, usable or not. `none` may have CAs for a new cluster, or the data of a removed member. `external` has
-   * certificates and a token, but no database.
-   */
-  readonly datastore: 'none' | 'sqlite' | 'etcd' | 'external';
+interface InEveryState extends Pick<ServerReport, 'token' | 'agentToken' | 'running'> {
   /** A database or credentials are in their usual place. */
   readonly hasClusterFiles: boolean;
   /** Stamps of restores that have moved its database aside completely. */
@@ -39,63 +12,142 @@ export interface ServerData extends Pick<ServerReport, 'token' | 'agentToken' | 
   readonly isHalfMoved: boolean;
 }
 
-export interface ClassifiedServer extends ServerReport, ServerData {
-  /** The database that k3s would open. */
-  readonly database: 'etcd' | 'sqlite' | undefined;
-  /** The setting because of which it needs none. */
-  readonly setting?: 'datastore-endpoint' | 'disable-etcd' | undefined;
-  /** A database lies beneath the mount point of its missing disk. `database`, `member`, `ca` and `markers` leave it out. */
-  readonly hasOldCopy?: true;
+/** A setting with which a server needs no database. */
+type Setting = 'datastore-endpoint' | 'disable-etcd';
+
+/** What a server without a usable database has on its disk. */
+interface Remains {
+  /** Files of a database that k3s would not open by itself. */
+  readonly unusedFiles: Database | undefined;
+  /** A token and a CA. Without the token, the CA is one that waits for a new cluster. */
+  readonly hasCredentials: boolean;
 }
+
+/**
+ * - `current`: the data of the cluster, or the credentials for a database elsewhere.
+ * - `stale`: a restore or a reset has superseded its data.
+ * - `foreign`: its data is of another cluster, or of a generation that is neither older nor newer.
+ *
+ * One server alone cannot show `stale` or `foreign`: `identifyCluster` finds them by comparing the servers that have data.
+ */
+type StateWithData = 'current' | 'stale' | 'foreign';
+
+interface WithDatabase {
+  readonly state: StateWithData;
+  /** The database that k3s would open. */
+  readonly database: Database;
+}
+
+interface WithDatabaseElsewhere extends Remains {
+  readonly state: StateWithData;
+  readonly setting: Setting;
+}
+
+/** No database, and no record of one. A first start or a join that has failed leaves files. */
+interface Empty extends Remains {
+  readonly state: 'empty';
+  readonly setting?: Setting;
+}
+
+/** etcd has removed its member. k3s puts the data aside at its next start. */
+interface Removed {
+  readonly state: 'removed';
+  /** Set while only the log shows the removal: k3s opens the database until it has a tombstone. */
+  readonly database?: 'etcd' | undefined;
+}
+
+/** It had a database, and only files that k3s would not start with are left. */
+interface Damaged extends Remains {
+  readonly state: 'damaged';
+  readonly unusedFiles: Database;
+}
+
+/** It had a database, and nothing of it is left. */
+interface Missing extends Pick<Remains, 'hasCredentials'> {
+  readonly state: 'missing';
+}
+
+/** The disk that had its database is not mounted. */
+interface Unmounted extends Remains {
+  readonly state: 'unmounted';
+  /** A database lies beneath the mount point. `member`, `ca` and `markers` of the report leave it out. */
+  readonly hasOldCopy: boolean;
+}
+
+/** A field of another state can be read without narrowing, but never set. */
+type Exclusive<State> = State extends unknown
+  ? State & {
+      readonly [Field in Exclude<
+        keyof Remains | 'database' | 'setting' | 'hasOldCopy',
+        keyof State
+      >]?: undefined;
+    }
+  : never;
+
+type StateOfData = Exclusive<
+  WithDatabase | WithDatabaseElsewhere | Empty | Removed | Damaged | Missing | Unmounted
+>;
+
+/** What steps read, and predict, of the data of a server. */
+export type ServerData = InEveryState & StateOfData;
+
+export type DataState = ServerData['state'];
+
+export type ClassifiedServer = ServerReport & ServerData;
 
 /** The one judgement of a server's report. A pure function. `has_database` in probes/start-guard.sh must agree with it. */
 export function classifyServer(report: ServerReport): ClassifiedServer {
-  const has = (...findings: readonly Finding[]): boolean =>
-    findings.some((one) => report.found.includes(one));
-  const { database, setting } = storageOf(report);
-  const isRemoved = has('db/etcd/tombstone', 'logged removal');
-  const datastore = isRemoved ? 'none' : datastoreOf(report);
-  const isHalfMoved = has('db.fleet-next');
+  const data = stateOf(report);
+  const isHalfMoved = has(report, 'db.fleet-next');
   const stamps = report.keptFolders.flatMap((path) => /\/db-before-restore-([\d-]+)$/.exec(path)?.[1] ?? []);
-  const server = {
+  return {
     ...report,
-    datastore,
-    database,
-    setting,
-    member: database === 'etcd' ? report.member : undefined,
-    hasClusterFiles: has('write-ahead log', 'state.db', 'tls/server-ca.crt', 'cred/passwd', 'token'),
+    ...(data.hasOldCopy ? { ca: undefined, markers: undefined } : {}),
+    member: data.database === 'etcd' ? report.member : undefined,
+    hasClusterFiles: has(report, 'write-ahead log', 'state.db', 'tls/server-ca.crt', 'cred/passwd', 'token'),
     movedAside: isHalfMoved ? [] : stamps,
     isHalfMoved,
+    ...data,
   };
+}
+
+function has({ found }: ServerReport, ...findings: readonly Finding[]): boolean {
+  return findings.some((one) => found.includes(one));
+}
+
+function stateOf(report: ServerReport): StateOfData {
+  const { database, setting } = storageOf(report);
+  const isRemoved = has(report, 'db/etcd/tombstone', 'logged removal');
+  const unusedFiles = isRemoved ? undefined : kindOfFiles(report);
+  const hasCredentials = !isRemoved && has(report, 'token', 'node-token') && has(report, 'tls/server-ca.crt');
+  const remains = { unusedFiles, hasCredentials };
+  if (setting !== undefined)
+    return report.ca === undefined
+      ? { state: 'empty', setting, ...remains }
+      : { state: 'current', setting, ...remains };
   const hadDatabase = report.record?.server.hadDatabase === true;
-  if (setting !== undefined) {
-    const state = report.ca === undefined ? 'empty' : 'current';
-    // k3s keeps a backup of its member when it gets `disable-etcd`.
-    return { ...server, state, datastore: datastore === 'etcd' ? 'external' : datastore };
-  }
-  if (hadDatabase && database !== undefined && isBeneathRecordedMount(report)) {
-    const unread = { database: undefined, member: undefined, ca: undefined, markers: undefined };
-    return { ...server, ...unread, hasOldCopy: true, state: 'unmounted' };
-  }
-  if (hadDatabase && database === undefined && !report.isRecordedMountPresent)
-    return { ...server, state: 'unmounted' };
-  if (isRemoved) return { ...server, state: 'removed' };
-  if (database !== undefined) return { ...server, state: 'current' };
-  if (!hadDatabase) return { ...server, state: 'empty' };
-  return { ...server, state: datastore === 'etcd' || datastore === 'sqlite' ? 'damaged' : 'missing' };
+  const hasOldCopy = database !== undefined && isBeneathRecordedMount(report);
+  if (hadDatabase && (hasOldCopy || (database === undefined && !report.isRecordedMountPresent)))
+    return { state: 'unmounted', hasOldCopy, ...remains };
+  if (isRemoved) return { state: 'removed', database: database === 'etcd' ? database : undefined };
+  if (database !== undefined) return { state: 'current', database };
+  if (!hadDatabase) return { state: 'empty', ...remains };
+  return unusedFiles === undefined
+    ? { state: 'missing', hasCredentials }
+    : { state: 'damaged', unusedFiles, hasCredentials };
 }
 
 /** In the order in which k3s chooses. Source: `assignManagedDriver` in pkg/cluster, `Register` and `IsInitialized` in pkg/etcd. */
-function storageOf(report: ServerReport): Pick<ClassifiedServer, 'database' | 'setting'> {
+function storageOf(report: ServerReport): { readonly database?: Database; readonly setting?: Setting } {
   const { found, settings } = report;
-  if (found.includes('db/etcd/tombstone')) return { database: undefined };
+  if (found.includes('db/etcd/tombstone')) return {};
   if (found.includes('write-ahead log')) return { database: 'etcd' };
-  if (settings.includes('datastore-endpoint')) return { database: undefined, setting: 'datastore-endpoint' };
-  if (found.includes('state.db') && datastoreOf(report) === 'sqlite') return { database: 'sqlite' };
-  return { database: undefined, setting: settings.includes('disable-etcd') ? 'disable-etcd' : undefined };
+  if (settings.includes('datastore-endpoint')) return { setting: 'datastore-endpoint' };
+  if (found.includes('state.db') && kindOfFiles(report) === 'sqlite') return { database: 'sqlite' };
+  return settings.includes('disable-etcd') ? { setting: 'disable-etcd' } : {};
 }
 
-function datastoreOf({ found, settings, record }: ServerReport): ServerData['datastore'] {
+function kindOfFiles({ found, settings, record }: ServerReport): Database | undefined {
   if (found.includes('db/etcd/member/wal')) return 'etcd';
   // On a server that had an etcd member, state.db is from before the migration, unless a restore has just written it.
   const hadEtcd = record?.server.member !== undefined && record.operation.restore?.phase !== 'restored';
@@ -103,8 +155,7 @@ function datastoreOf({ found, settings, record }: ServerReport): ServerData['dat
   if (found.includes('db/etcd/member')) return 'etcd';
   if (found.includes('token') && found.includes('other file'))
     return settings.includes('etcd') ? 'etcd' : 'sqlite';
-  const hasToken = found.includes('token') || found.includes('node-token');
-  return hasToken && found.includes('tls/server-ca.crt') ? 'external' : 'none';
+  return undefined;
 }
 
 /** Data that has moved to another path, or to a disk that is mounted further down, is not. */
@@ -113,20 +164,83 @@ function isBeneathRecordedMount({ record, realPath, mount }: ServerReport): bool
   return mount.length < recorded.length && `${realPath}/`.startsWith(`${recorded}/`);
 }
 
+/** The database with which k3s would start as a part of its cluster. */
+export function usableDatabase(data: ServerData | undefined): Database | undefined {
+  return data?.state === 'removed' ? undefined : data?.database;
+}
+
 /** Whether k3s would start as an existing etcd member. */
 export function hasMemberData(data: ServerData | undefined): boolean {
-  return data?.datastore === 'etcd' && ['current', 'stale', 'foreign'].includes(data.state);
+  return usableDatabase(data) === 'etcd';
+}
+
+/**
+ * Whether it has the files of an etcd member, usable or not. A removed member does not count, nor does the backup that k3s keeps when it
+ * gets `disable-etcd`.
+ */
+export function hasEtcdFiles(data: ServerData | undefined): boolean {
+  return hasMemberData(data) || (data?.unusedFiles === 'etcd' && data.setting === undefined);
+}
+
+/** Whether it has the files of SQLite, usable or not. They count beside `datastore-endpoint`, which may name them or be a mistake. */
+export function hasSqliteFiles(data: ServerData | undefined): boolean {
+  return data?.database === 'sqlite' || data?.unusedFiles === 'sqlite';
+}
+
+/**
+ * Whether it has nothing that binds it to the token, the version or the settings of a cluster, so that it can join like a new host.
+ * It may still have had a database, so this does not show that no cluster exists.
+ */
+export function isBlank(data: ServerData): boolean {
+  switch (data.state) {
+    case 'current':
+    case 'stale':
+    case 'foreign':
+      // With `ca_dir`, a server of an external database has a CA before its first start.
+      return data.database === undefined && !hasRemains(data);
+    case 'damaged':
+      return false;
+    case 'removed':
+      return true;
+    case 'empty':
+    case 'missing':
+    case 'unmounted':
+      return !hasRemains(data);
+  }
+}
+
+function hasRemains({ unusedFiles, hasCredentials }: ServerData): boolean {
+  return unusedFiles !== undefined || hasCredentials === true;
+}
+
+/** Whether it has a cluster's credentials, but no files of its database: that is elsewhere or lost, or the join was refused. */
+export function hasOnlyCredentials(data: ServerData | undefined): boolean {
+  return data !== undefined && !isBlank(data) && !hasEtcdFiles(data) && !hasSqliteFiles(data);
 }
 
 /** Decides whether a server begins or joins a cluster. k3s ignores etcd files without a write-ahead log. */
-export function startingDatastore(data: ServerData): ServerData['datastore'] {
-  return data.datastore === 'etcd' && !hasMemberData(data) ? 'none' : data.datastore;
+export function startingDatastore(data: ServerData): Database | 'external' | 'none' {
+  if (hasMemberData(data)) return 'etcd';
+  if (hasSqliteFiles(data)) return 'sqlite';
+  return hasOnlyCredentials(data) ? 'external' : 'none';
+}
+
+/** The server after a comparison with the others. One without data keeps its state. */
+export function comparedAs<Server extends ServerData>(server: Server, state: StateWithData): Server {
+  const hasData = server.database !== undefined || (server.setting !== undefined && server.state !== 'empty');
+  return hasData ? { ...server, state } : server;
+}
+
+/** For a plan: the server in another state, without the fields of its present one. */
+export function inState(data: ServerData, next: StateOfData): ServerData {
+  const { token, agentToken, running, hasClusterFiles, movedAside, isHalfMoved } = data;
+  return { token, agentToken, running, hasClusterFiles, movedAside, isHalfMoved, ...next };
 }
 
 /** For a plan: the server after its database and its credentials were moved away or deleted. */
 export function emptied(data: ServerData): ServerData {
   const gone = { token: undefined, agentToken: undefined, hasClusterFiles: false, isHalfMoved: false };
-  return { ...data, ...gone, state: 'empty', datastore: 'none' };
+  return inState({ ...data, ...gone }, { state: 'empty', unusedFiles: undefined, hasCredentials: false });
 }
 
 /** The classified report of a server. It makes no API request, so steps may poll it. */

@@ -8,7 +8,7 @@ import { apiPath } from '../../kubernetes/api-object.ts';
 import { type ApiWrites, mergePatch } from '../../kubernetes/api-write.ts';
 import { wholeNode } from '../facts/node-objects.ts';
 import { type K3sNode, kubeletKubeconfig, type NodeObject } from '../facts/nodes.ts';
-import type { ServerData } from '../facts/server-data.ts';
+import { hasOnlyCredentials, hasSqliteFiles, type ServerData } from '../facts/server-data.ts';
 import { k3sNode } from '../node-view/node.ts';
 import { k3sSetting } from '../node-view/written-settings.ts';
 import { writtenNetworkOf } from './addresses.ts';
@@ -29,8 +29,8 @@ const hostAddresses: Fact<readonly string[] | undefined> = {
 };
 
 /** Whether its Node may have a former address of the host. A server with etcd does not start at all after a move. */
-export function mayHaveMoved(host: HostView, own: K3sNode | undefined, { datastore }: ServerData): boolean {
-  if (own === undefined) return datastore !== 'none' && datastore !== 'etcd';
+export function mayHaveMoved(host: HostView, own: K3sNode | undefined, data: ServerData): boolean {
+  if (own === undefined) return hasSqliteFiles(data) || hasOnlyCredentials(data);
   const { nodeIps, address: first } = writtenNetworkOf(k3sNode(host), host.fleet);
   const expected = nodeIps.length > 0 ? nodeIps : [first];
   return own.addresses.length > 0 && !expected.every((address) => own.addresses.includes(address));

@@ -13,7 +13,7 @@ import {
   stagedBinaries,
 } from '../facts/binary.ts';
 import { withPlannedInputs } from '../facts/in-use.ts';
-import type { ServerData } from '../facts/server-data.ts';
+import { isBlank, type ServerData } from '../facts/server-data.ts';
 import { replacesData } from '../inventory/operation-inputs.ts';
 import { k3sNode } from '../node-view/node.ts';
 import { nodeStep } from '../node-view/node-step.ts';
@@ -120,12 +120,12 @@ export function isRelease({ version }: InstalledBinary, desired: K3sVersion): bo
   return version !== undefined && compareVersions(version, desired) === 0;
 }
 
-/** Refuses a version that a server with data cannot run. */
+/** Refuses a version that a server with data cannot run. Damaged data counts: it may be repaired, and may be the last copy. */
 export function whyNotRelease(
   host: HostView,
   { installed, wanted, data }: ObservedBinary,
 ): Refuse | undefined {
-  const isMember = k3sNode(host).role === 'server' && data.datastore !== 'none' && !replacesData(host);
+  const isMember = k3sNode(host).role === 'server' && !isBlank(data) && !replacesData(host);
   const problem =
     isMember && installed.version !== undefined ? upgradeProblem(installed.version, wanted) : undefined;
   return problem && refuseWith(problem);

@@ -5,7 +5,7 @@ import type { HostView } from '../../engine/step.ts';
 import { type Change, change, type Refuse, refuse, refuseWith } from '../../engine/step.ts';
 import { type InUse, withNewer } from '../facts/in-use.ts';
 import type { Installation } from '../facts/installation.ts';
-import type { ServerData } from '../facts/server-data.ts';
+import { isBlank, type ServerData } from '../facts/server-data.ts';
 import { replacesData } from '../inventory/operation-inputs.ts';
 import { type NetworkReports, networkAround, writtenNetwork } from '../network/addresses.ts';
 import { agentNoProxy } from '../network/agent-no-proxy.ts';
@@ -212,7 +212,7 @@ function desiredToken(node: K3sNodeView, host: HostView, observed: Observed): st
     const moved = hasFlag(observed.there.args?.slice(1)) && !hasFlag(node.extraArgs) ? own?.token : undefined;
     // k3s joins only with a token in its settings, which the server that began the cluster may lack.
     const toJoin = own !== undefined && !own.running && lacksMemberData(node, own) ? live : undefined;
-    if (own?.datastore !== 'none') return keepForm(has, given ?? moved ?? has ?? toJoin);
+    if (own === undefined || !isBlank(own)) return keepForm(has, given ?? moved ?? has ?? toJoin);
     if (live !== undefined) return live.reveal();
     // A CA that does not exist yet has no hash: k3s accepts only the short form. @see
     // https://docs.k3s.io/cli/token#server
@@ -230,9 +230,7 @@ function desiredToken(node: K3sNodeView, host: HostView, observed: Observed): st
 /** The servers with a database, if their tokens differ: then only some of them know about a rotation. */
 function serversOfAnotherToken(servers: Observed['servers']): readonly string[] {
   const known = [...servers].flatMap(([name, data]) =>
-    data?.token === undefined || data.datastore === 'none'
-      ? []
-      : [{ name, password: passwordOf(data.token) }],
+    data?.token === undefined || isBlank(data) ? [] : [{ name, password: passwordOf(data.token) }],
   );
   return new Set(known.map(({ password }) => password)).size > 1 ? known.map(({ name }) => name) : [];
 }

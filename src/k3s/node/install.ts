@@ -21,7 +21,7 @@ import { type ConfigPart, configParts } from '../facts/config-parts.ts';
 import { type InUse, withPlannedInputs } from '../facts/in-use.ts';
 import { installScript } from '../facts/install-script.ts';
 import type { Installation } from '../facts/installation.ts';
-import type { ServerData } from '../facts/server-data.ts';
+import { isBlank, type ServerData } from '../facts/server-data.ts';
 import { replacesData } from '../inventory/operation-inputs.ts';
 import { askReports, type NetworkReports } from '../network/addresses.ts';
 import { k3sNode } from '../node-view/node.ts';
@@ -122,7 +122,7 @@ export const k3sInstallStep = nodeStep<Observed>({
       );
     }
     const own = observed.servers.get(host.name);
-    const hasData = node.role === 'agent' || (own !== undefined && own.datastore !== 'none');
+    const hasData = node.role === 'agent' || (own !== undefined && !isBlank(own));
     const complete = completeEnv(host, env.variables, there, hasData);
     const otherConfig = env.variables.has('K3S_CONFIG_FILE') ? undefined : complete.get('K3S_CONFIG_FILE');
     if (otherConfig !== undefined && otherConfig !== configPath) {

@@ -1,4 +1,4 @@
-import { hasMemberData, type ServerData } from '../facts/server-data.ts';
+import { hasMemberData, hasSqliteFiles, type ServerData } from '../facts/server-data.ts';
 import type { K3sNodeView } from '../node-view/node-view.ts';
 import { effectiveSetting, type SettingSources } from '../rules/effective-setting.ts';
 import { holdsEtcd } from './readiness.ts';
@@ -8,7 +8,7 @@ import { holdsEtcd } from './readiness.ts';
  * token, like a server with an external database.
  */
 export function lacksMemberData(node: K3sNodeView, data: ServerData): boolean {
-  return holdsEtcd(node) && !node.externalDatastore && data.datastore !== 'sqlite' && !hasMemberData(data);
+  return holdsEtcd(node) && !node.externalDatastore && !hasSqliteFiles(data) && !hasMemberData(data);
 }
 
 /**

@@ -1,7 +1,7 @@
 import { type Action, waitUntil } from '../../engine/action.ts';
 import { change, type Plan, unchanged } from '../../engine/step.ts';
 import { type InUse, isStopped } from '../facts/in-use.ts';
-import { hasMemberData, type ServerData, serverData } from '../facts/server-data.ts';
+import { hasMemberData, inState, type ServerData, serverData } from '../facts/server-data.ts';
 import { lastLogLines, type StartState } from '../facts/start.ts';
 import { observedNodeName } from '../node-view/node.ts';
 import { nodeStep } from '../node-view/node-step.ts';
@@ -68,7 +68,7 @@ export const k3sRemovedMemberStep = nodeStep<Observed>({
         touches: ['k3s:server-data:*'],
         after: {
           service: { ...service, state: 'activating' },
-          data: { ...data, state: 'removed', datastore: 'none', running: true },
+          data: inState({ ...data, running: true }, { state: 'removed' }),
         },
       },
     );

@@ -22,7 +22,7 @@ import type { InUse } from '../facts/in-use.ts';
 import type { K3sNode } from '../facts/nodes.ts';
 import { hasRewrittenPasswords } from '../facts/rewritten-passwords.ts';
 import { k3sDomain, type WrongDomain, wrongDomain } from '../facts/selinux-domain.ts';
-import type { ServerData } from '../facts/server-data.ts';
+import { hasEtcdFiles, inState, isBlank, type ServerData } from '../facts/server-data.ts';
 import { loggedRemoval } from '../facts/server-report.ts';
 import { type StartState, startState } from '../facts/start.ts';
 import { inputOf } from '../inventory/operation-inputs.ts';
@@ -225,7 +225,7 @@ function writeTombstone({ settings: { k3sServerLocation: folder } }: K3sNodeView
 }
 
 function joinedAgain(data: ServerData): ServerData {
-  return { ...data, state: 'current', datastore: 'etcd' };
+  return inState(data, { state: 'current', database: 'etcd' });
 }
 
 /**
@@ -237,7 +237,7 @@ function alteredByServer(
   data: ServerData,
 ): readonly string[] {
   const ofEtcd = etcdUse(folder).key;
-  if (data.datastore !== 'none') return [ofEtcd];
+  if (!isBlank(data)) return [ofEtcd];
   return [ofEtcd, 'k3s:server-data:*', ...kubeconfigTouches, `file:${folder}/*`, `content:${folder}/*`];
 }
 
@@ -248,7 +248,7 @@ function alteredByServer(
 function isNodeDeleted(node: K3sNodeView, host: HostView, observed: Observed): boolean {
   const listed = answeringServer(observed.nodes, [host.name])?.nodes ?? [];
   // The host was renamed. A restart would give its etcd member a second Node, and deleting either would remove the member.
-  const isRenamed = observed.data.datastore === 'etcd' && listed.some((one) => hasAddressOf(one, host));
+  const isRenamed = hasEtcdFiles(observed.data) && listed.some((one) => hasAddressOf(one, host));
   return !isRenamed && isNodeMissing(node, host, observed);
 }
 

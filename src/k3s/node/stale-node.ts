@@ -2,6 +2,7 @@ import { dangerSubject } from '../../engine/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, refuse, unchanged } from '../../engine/step.ts';
 import { hasNodePassword, notJoinedYet } from '../facts/node-password.ts';
+import { hasOnlyCredentials, isBlank } from '../facts/server-data.ts';
 import { observedNodeName } from '../node-view/node.ts';
 import { nodeStep } from '../node-view/node-step.ts';
 import { askNodes, askServerData } from '../node-view/queries.ts';
@@ -31,7 +32,7 @@ export const k3sStaleNodeStep = nodeStep({
   }),
   plan(observed, node, host) {
     const name = observedNodeName(node, observed.hostName);
-    const isWiped = node.role === 'server' && !node.externalDatastore && observed.data.datastore === 'none';
+    const isWiped = node.role === 'server' && !node.externalDatastore && isBlank(observed.data);
     // A start that was refused leaves a password.
     const isFresh = !observed.hasPassword || isWiped || lacksMemberData(node, observed.data);
     if (!isFresh) return unchanged(`${name} has not been reinstalled`);
@@ -41,7 +42,7 @@ export const k3sStaleNodeStep = nodeStep({
     if (known === undefined) return unchanged(`the cluster has no node ${name}`);
     // A server with `disable-etcd` has only certificates too, and the inventory may lack that setting.
     const worksWithoutEtcd = observed.data.running || known.etcdVoter === undefined;
-    if (observed.hasPassword && observed.data.datastore === 'external' && worksWithoutEtcd)
+    if (observed.hasPassword && hasOnlyCredentials(observed.data) && worksWithoutEtcd)
       return unchanged(`${name} works without an etcd member`);
     if (known.ready && !hasAddressOf(known, host)) {
       return refuse(

@@ -1,6 +1,6 @@
 import { change, unchanged } from '../../engine/step.ts';
 import { isStopped } from '../facts/in-use.ts';
-import { hasMemberData, type ServerData } from '../facts/server-data.ts';
+import { hasEtcdFiles, hasMemberData, type ServerData } from '../facts/server-data.ts';
 import { nodeStep } from '../node-view/node-step.ts';
 import { askServersData, askService } from '../node-view/queries.ts';
 import { unitName } from '../rules/paths.ts';
@@ -23,7 +23,7 @@ export const k3sQuorumStep = nodeStep({
     servers: askServersData(node),
   }),
   plan(observed, node, host) {
-    const members = [...observed.servers.values()].filter((server) => server?.datastore === 'etcd');
+    const members = [...observed.servers.values()].filter(hasEtcdFiles);
     const running = members.filter((server) => server?.running === true).length;
     const quorum = quorumOf(members.length);
     if (members.length < 2 || running >= quorum) return unchanged('etcd has its quorum');

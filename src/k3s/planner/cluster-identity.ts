@@ -7,7 +7,7 @@ import {
   unfinishedRollback,
 } from '../facts/cluster-record.ts';
 import { mergeRemovals } from '../facts/removed-nodes.ts';
-import { classifyServer, type DataState } from '../facts/server-data.ts';
+import { classifyServer, comparedAs, type DataState } from '../facts/server-data.ts';
 import type { ServerIdentity } from '../facts/server-identity.ts';
 import { type Sides, severalClusters, sidesOf } from '../rules/several-clusters.ts';
 import {
@@ -23,10 +23,10 @@ import {
 /** By host, in inventory order; `undefined` for an unreachable server. */
 export type ObservedIdentities = ReadonlyMap<string, ServerIdentity | undefined>;
 
-export interface IdentifiedServer extends Server {
+export type IdentifiedServer = Server & {
   /** Of its data, or else of the cluster. */
   readonly generations: readonly string[];
-}
+};
 
 export interface ClusterIdentity {
   readonly observed: ObservedIdentities;
@@ -79,7 +79,8 @@ export function identifyCluster(observed: ObservedIdentities): ClusterIdentity {
     const { generations } = placed.get(server) ?? newest;
     const isForeign = split?.sides.slice(1).some((side) => side.includes(server.host)) === true;
     const isStale = generations[0] !== newest.generations[0];
-    return { ...server, generations, state: isForeign ? 'foreign' : isStale ? 'stale' : server.state };
+    const compared = isForeign || isStale ? comparedAs(server, isForeign ? 'foreign' : 'stale') : server;
+    return { ...compared, generations };
   });
   const shared = sharedRecord(identified, newest);
   return {
@@ -111,7 +112,7 @@ export function withChosenSide(identity: ClusterIdentity, host: string): Cluster
     ...chosen,
     observed,
     servers: servers.map(
-      (one) => chosen.servers.find((own) => own.host === one.host) ?? { ...one, state: 'stale' },
+      (one) => chosen.servers.find((own) => own.host === one.host) ?? comparedAs(one, 'stale'),
     ),
     shared: { ...shared, serial: shared.serial + 1, ancestors },
   };

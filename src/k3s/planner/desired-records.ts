@@ -8,6 +8,7 @@ import {
   type RestoreRecord,
   unfinishedRollback,
 } from '../facts/cluster-record.ts';
+import { comparedAs } from '../facts/server-data.ts';
 import { asStored, type ClusterIdentity, type IdentifiedServer } from './cluster-identity.ts';
 
 /** The record that each server should have, and how operations change it. Pure functions. */
@@ -37,10 +38,7 @@ export function withRestoreStarted(identity: ClusterIdentity, restore: RestoreRe
     ...identity,
     // The snapshot may be of another cluster.
     shared: { ...shared, cluster: undefined, generation: restore.generation, ancestors, gone },
-    servers: identity.servers.map((one) => ({
-      ...one,
-      state: one.state === 'stale' ? 'current' : one.state,
-    })),
+    servers: identity.servers.map((one) => (one.state === 'stale' ? comparedAs(one, 'current') : one)),
   };
 }
 

@@ -4,9 +4,7 @@ import type { ServerIdentity } from '../facts/server-identity.ts';
 
 /** Finds the cluster and the generation of a server's data. Pure functions. docs/internals.md has worked cases. */
 
-export interface Server extends ClassifiedServer, ServerIdentity {
-  readonly host: string;
-}
+export type Server = ClassifiedServer & ServerIdentity & { readonly host: string };
 
 export interface Lineage {
   /** The cluster ID. `undefined` may be any cluster. */

@@ -1,7 +1,7 @@
 import type { Secret } from '../../core/secrets/secret.ts';
 import { type HostView, type Refuse, refuseWith } from '../../engine/step.ts';
 import type { Installation } from '../facts/installation.ts';
-import type { ServerData } from '../facts/server-data.ts';
+import { isBlank, type ServerData } from '../facts/server-data.ts';
 import { completeEnv } from '../node/install-environment.ts';
 import { type ConfigFiles, desiredSettings, installedSettings } from '../node-view/host-settings.ts';
 import type { K3sNodeView } from '../node-view/node-view.ts';
@@ -34,7 +34,7 @@ export function whyNotAgentToken(
 ): Refuse | undefined {
   const { there, servers } = observed;
   const members = [...servers].flatMap(([server, data]) =>
-    data?.token === undefined || data.datastore === 'none' ? [] : { ...data, token: data.token, server },
+    data?.token === undefined || isBlank(data) ? [] : { ...data, token: data.token, server },
   );
   const [first] = members;
   if (first === undefined) return whyNotInNewCluster(node, observed);

@@ -13,7 +13,7 @@ import type { Installation } from '../facts/installation.ts';
 import { keptFleetConfig } from '../facts/kept-config.ts';
 import type { NodeIdentity } from '../facts/node-identity.ts';
 import { hasNodePassword } from '../facts/node-password.ts';
-import type { ServerData } from '../facts/server-data.ts';
+import { hasOnlyCredentials, isBlank, type ServerData } from '../facts/server-data.ts';
 import { whyNotRename } from '../host/host-name.ts';
 import { preparationOf } from '../host/preparation.ts';
 import { inputOf, replacesData } from '../inventory/operation-inputs.ts';
@@ -104,7 +104,7 @@ export const k3sFixedSettingsStep = nodeStep<Observed>({
 /** The token in the inventory must be valid for the existing cluster: fleet never replaces a token. */
 function whyNotToken(node: K3sNodeView, { config, servers }: Observed): Refuse | undefined {
   const live = [...servers.values()].flatMap((data) =>
-    data?.token === undefined || data.datastore === 'none' ? [] : [data.token],
+    data?.token === undefined || isBlank(data) ? [] : [data.token],
   );
   if (live.length === 0) return undefined;
   const forAgents = [...servers.values()].flatMap((data) => data?.agentToken ?? []);
@@ -159,7 +159,7 @@ function whyNotSettings(node: K3sNodeView, host: HostView, observed: Observed): 
   const moved = (hasRun ? whyNotDataDir(node, before) : undefined) ?? whyNotHostDataDir(node, after);
   if (moved !== undefined) return moved;
   const serverData = observed.servers.get(host.name);
-  if (serverData === undefined || serverData.datastore === 'none') return undefined;
+  if (serverData === undefined || isBlank(serverData)) return undefined;
   for (const { key, usual } of fixed) {
     const [current, desired] = [before, after].map((sources) => {
       const value = effectiveSetting(key, sources) ?? usual(sources);
@@ -222,7 +222,7 @@ function whyNotDatabase(
   const [current, desired] = [endpointBefore, endpointAfter].map(
     (endpoint) => endpoint && datastoreEndpoint(endpoint)?.shown,
   );
-  if (serverData.datastore === 'external' && endpointBefore !== undefined && endpointAfter === undefined) {
+  if (hasOnlyCredentials(serverData) && endpointBefore !== undefined && endpointAfter === undefined) {
     return refuseWith(databaseOmitted({ setting, current }));
   }
   if (current === undefined || desired === undefined || current === desired || !serverData.running)

@@ -4,6 +4,7 @@ import { type HostView, type Notice, refuseWith, unchanged } from '../../engine/
 import { installedBinary } from '../facts/binary.ts';
 import { etcdClusterMinor } from '../facts/etcd-history.ts';
 import { k3sNodes } from '../facts/nodes.ts';
+import { hasEtcdFiles, isBlank } from '../facts/server-data.ts';
 import { askNodes, companions } from '../host/companions.ts';
 import { inputOf } from '../inventory/operation-inputs.ts';
 import { answeringServer, nodeListWithVotes } from '../node/cluster-nodes.ts';
@@ -86,19 +87,17 @@ export const k3sUpgradePathStep = nodeStep({
     hasTraefikValues: askEach(node.servers, hasTraefikValues(parseVersion(node.settings.k3sVersion)?.text)),
   }),
   plan({ wanted, installed, data, etcdMinors, hasTraefikValues }, node, host) {
-    const members = [...data].flatMap(([name, one]) =>
-      one === undefined || one.datastore === 'none' ? [] : [{ name, datastore: one.datastore }],
-    );
-    const running = members.flatMap(({ name }) => installed.get(name)?.version ?? []).sort(compareVersions);
+    const members = [...data].flatMap(([name, one]) => (one === undefined || isBlank(one) ? [] : name));
+    const running = members.flatMap((name) => installed.get(name)?.version ?? []).sort(compareVersions);
     const [oldest] = running;
     if (oldest === undefined) return unchanged('there is no cluster yet');
     const [etcd] = unpreparedEtcdUpgrades(running, wanted);
-    if (members.some(({ datastore }) => datastore === 'etcd') && etcd !== undefined) {
+    if ([...data.values()].some(hasEtcdFiles) && etcd !== undefined) {
       return refuseWith(etcdNeedsIntermediateVersion({ running: oldest.text, version: wanted.text, etcd }));
     }
     const newest = running.at(-1) ?? oldest;
     const etcdServers = [...data]
-      .filter(([, one]) => one === undefined || one.datastore === 'etcd')
+      .filter(([, one]) => one === undefined || hasEtcdFiles(one))
       .map(([name, one]) => ({
         installed: installed.get(name)?.version,
         running: one?.running,

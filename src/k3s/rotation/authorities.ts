@@ -2,6 +2,7 @@ import { candidatesFor } from '../../ansible/facts/control-file.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask, askControl } from '../../engine/fact.ts';
 import { change, unchanged, unchangedBut } from '../../engine/step.ts';
+import { isBlank } from '../facts/server-data.ts';
 import { observedServers } from '../node/membership.ts';
 import { makeFolder, rootFile } from '../node/root-files.ts';
 import { nodeStep } from '../node-view/node-step.ts';
@@ -38,7 +39,7 @@ export const k3sAuthoritiesStep = nodeStep({
   plan({ servers, there, own }, node, host) {
     if (own === undefined || there === undefined) return unchanged('ca_dir is not set, or this is an agent');
     const differ = differingCas(own, there);
-    const holder = [...servers].find(([, data]) => data !== undefined && data.datastore !== 'none')?.[0];
+    const holder = [...servers].find(([, data]) => data !== undefined && !isBlank(data))?.[0];
     if (holder !== undefined) {
       if (holder !== host.name || differ.length === 0) return unchanged('the cluster already has its CAs');
       return unchangedBut(

@@ -7,7 +7,13 @@ import { askSpace, type ObservedSpace, releaseNeeds, whyNoSpace } from '../disk/
 import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
 import type { NodeIdentity } from '../facts/node-identity.ts';
 import { k3sNodes, nodeNamed } from '../facts/nodes.ts';
-import { type ServerData, serverData } from '../facts/server-data.ts';
+import {
+  hasOnlyCredentials,
+  hasSqliteFiles,
+  isBlank,
+  type ServerData,
+  serverData,
+} from '../facts/server-data.ts';
 import { answeringServer, type NodesByServer } from '../node/cluster-nodes.ts';
 import { k3sNode, observedNodeName } from '../node-view/node.ts';
 import { nodeStep } from '../node-view/node-step.ts';
@@ -59,12 +65,13 @@ export const k3sSavedBeforeStep = nodeStep<Observed>({
   },
   plan(observed, node, host): Plan<Observed> {
     const own = observed.servers.get(host.name);
-    if (node.role !== 'server' || own === undefined || own.datastore === 'none')
+    if (node.role !== 'server' || own === undefined || isBlank(own))
       return unchanged('the host has no cluster data');
     const name = observedNodeName(node, observed.hostName);
     const registered = parseVersion(nodeNamed(observed.nodes.get(host.name), name)?.version ?? '');
+    const isSqlite = hasSqliteFiles(own);
     // A server may have no Node. Without the API only SQLite can be saved, and the upgrade may be the repair.
-    const canSave = own.datastore === 'sqlite' || answeringServer(observed.nodes) !== undefined;
+    const canSave = isSqlite || answeringServer(observed.nodes) !== undefined;
     const installed = observed.binary.version;
     const upgrades =
       registered === undefined
@@ -75,30 +82,23 @@ export const k3sSavedBeforeStep = nodeStep<Observed>({
     const lastIndexOf = (prefix: string): number =>
       observed.snapshots.get(host.name)?.files.findLastIndex((file) => isCalled(file.name, prefix)) ?? -1;
     const isAttempted = lastIndexOf(label) > lastIndexOf(beforeRollback);
-    if (!own.running && (own.datastore !== 'sqlite' || !upgrades || isAttempted))
-      return unchanged('k3s does not run');
-    switch (own.datastore) {
-      case 'external':
-        return upgrades
-          ? unchangedBut(
-              'fleet does not save external databases',
-              externalDatastoreNotSaved({ version: observed.wanted.text }),
-            )
-          : unchanged('k3s is not upgraded');
-      case 'etcd': {
-        if (!upgrades) return unchanged('k3s is not upgraded');
-        const server = serverWithSnapshot(observed, label);
-        return server === undefined
-          ? save(observed, host, name, label)
-          : unchanged(`a snapshot ${label}-… is on ${server}`);
-      }
-      case 'sqlite': {
-        // k3s_membership has already refused conversions that are not possible.
-        const migrates = node.servers.length > 1 || k3sSetting(node, 'cluster-init') === 'true';
-        if (!upgrades && !migrates) return unchanged('k3s is not upgraded');
-        return save(observed, host, name, upgrades ? label : beforeEtcd);
-      }
+    if (!own.running && (!isSqlite || !upgrades || isAttempted)) return unchanged('k3s does not run');
+    if (isSqlite) {
+      // k3s_membership has already refused conversions that are not possible.
+      const migrates = node.servers.length > 1 || k3sSetting(node, 'cluster-init') === 'true';
+      if (upgrades || migrates) return save(observed, host, name, upgrades ? label : beforeEtcd);
     }
+    if (!upgrades) return unchanged('k3s is not upgraded');
+    if (hasOnlyCredentials(own)) {
+      return unchangedBut(
+        'fleet does not save external databases',
+        externalDatastoreNotSaved({ version: observed.wanted.text }),
+      );
+    }
+    const server = serverWithSnapshot(observed, label);
+    return server === undefined
+      ? save(observed, host, name, label)
+      : unchanged(`a snapshot ${label}-… is on ${server}`);
   },
 });
 
@@ -133,7 +133,7 @@ function serverWithSnapshot({ snapshots, nodes, wanted }: Observed, label: strin
 
 function save(observed: Observed, host: HostView, name: string, label: string): Plan<Observed> {
   const node = k3sNode(host);
-  const isSqlite = observed.servers.get(node.host)?.datastore === 'sqlite';
+  const isSqlite = hasSqliteFiles(observed.servers.get(node.host));
   const next =
     label === beforeEtcd
       ? [newDatabaseNeeds('etcd', observed.space?.bytesOf.sqlite ?? 0)]

@@ -1,4 +1,5 @@
 import type { FleetError, Problem } from '../../core/errors.ts';
+import { hasSqliteFiles } from '../facts/server-data.ts';
 import { k3sSetting } from '../node-view/written-settings.ts';
 import { admit } from '../operation/admit.ts';
 import type { OperationContext } from '../operation/context.ts';
@@ -53,8 +54,8 @@ export async function listSchedules(
   const factsOf = new Map(queried.map(({ host, facts }) => [host, facts]));
   const warnings: Problem[] = [];
   const schedules = servers.map(({ host, node, data, snapshots }): ServerSchedule => {
-    const isSqlite = data?.datastore === 'sqlite';
-    const { isDisabled, cron, keep, prefix } = scheduleOf(node, data?.datastore);
+    const isSqlite = hasSqliteFiles(data);
+    const { isDisabled, cron, keep, prefix } = scheduleOf(node, isSqlite ? 'sqlite' : 'etcd');
     const lacksTimer = isSqlite && factsOf.get(host)?.timer?.script === '';
     const exposed = secretSettings.filter((name) =>
       node.extraArgs.some((arg) => arg === `--${name}` || arg.startsWith(`--${name}=`)),

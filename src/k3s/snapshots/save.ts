@@ -1,4 +1,5 @@
 import { type Problem, usageError } from '../../core/errors.ts';
+import { hasSqliteFiles } from '../facts/server-data.ts';
 import { admit } from '../operation/admit.ts';
 import type { OperationContext } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
@@ -63,7 +64,7 @@ export async function saveSnapshot(
 }
 
 function notUploaded({ host, node, data }: ServerState): Problem | undefined {
-  if (data?.datastore === 'sqlite') return sqliteNotStored(node, host.name);
+  if (hasSqliteFiles(data)) return sqliteNotStored(node, host.name);
   if (!usesObjectStore(node) || commandsUseObjectStore(node)) return undefined;
   return objectStoreOnlyInArguments({ host: host.name });
 }

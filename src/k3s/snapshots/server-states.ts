@@ -6,6 +6,7 @@ import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
 import { type Installation, installation } from '../facts/installation.ts';
 import { apiReady } from '../facts/nodes.ts';
 import { type OldToken, oldTokens } from '../facts/old-tokens.ts';
+import { hasSqliteFiles, isBlank } from '../facts/server-data.ts';
 import { serverIdentity } from '../facts/server-identity.ts';
 import { requireServer } from '../inventory/cluster.ts';
 import type { K3sNodeView } from '../node-view/node-view.ts';
@@ -107,7 +108,7 @@ export function withRoomToSave(
   ...more: readonly Needs[]
 ): readonly ServerState[] {
   return servers.filter(({ host, node, data, space, snapshots }) => {
-    const kind = data?.datastore === 'sqlite' ? 'sqlite' : 'etcd';
+    const kind = hasSqliteFiles(data) ? 'sqlite' : 'etcd';
     const file = snapshots?.files.find(({ name }) => name === restored);
     const database = newDatabaseNeeds(
       kind,
@@ -126,7 +127,7 @@ export function readyServer(servers: readonly ServerState[]): ServerState {
   const ofCluster = servers.filter(({ data }) => data?.state !== 'stale');
   const found = ofCluster.find(({ api }) => api === true);
   if (found !== undefined) return found;
-  if (servers.every(({ failed, data }) => failed === undefined && data?.datastore === 'none')) {
+  if (servers.every(({ failed, data }) => failed === undefined && data !== undefined && isBlank(data))) {
     throw new FleetError(noClusterYet());
   }
   const [first] = ofCluster.flatMap(({ failed, host, api }) =>

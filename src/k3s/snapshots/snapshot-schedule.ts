@@ -6,8 +6,7 @@ import type { Action } from '../../engine/action.ts';
 import { ask, askStable } from '../../engine/fact.ts';
 import { change, type Notice, type Plan, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
 import type { NodeIdentity } from '../facts/node-identity.ts';
-import type { ServerData } from '../facts/server-data.ts';
-import { serverData } from '../facts/server-data.ts';
+import { type Database, hasSqliteFiles, isBlank, type ServerData, serverData } from '../facts/server-data.ts';
 import { makeFolder, rootFile } from '../node/root-files.ts';
 import { k3sStep } from '../node-view/k3s-step.ts';
 import { k3sNode, observedNodeName } from '../node-view/node.ts';
@@ -38,8 +37,8 @@ interface Observed {
 }
 
 /** The settings of k3s for scheduled snapshots, with its defaults. */
-export function scheduleOf(node: K3sNodeView, datastore: ServerData['datastore'] | undefined) {
-  const isSqlite = datastore === 'sqlite';
+export function scheduleOf(node: K3sNodeView, database: Database) {
+  const isSqlite = database === 'sqlite';
   return {
     isDisabled: k3sSetting(node, 'etcd-disable-snapshots') === 'true',
     cron: k3sSetting(node, 'etcd-snapshot-schedule-cron') ?? '0 */12 * * *',
@@ -77,8 +76,8 @@ export const k3sSnapshotScheduleStep = k3sStep<typeof args, Observed>({
   plan(observed, args, host): Plan<Observed> {
     const node = k3sNode(host);
     const { isDisabled, cron, keep, prefix } = scheduleOf(node, 'sqlite');
-    const isSqlite =
-      observed.data?.datastore === 'sqlite' || (observed.data?.datastore === 'none' && startsOnSqlite(node));
+    const { data } = observed;
+    const isSqlite = hasSqliteFiles(data) || (data !== undefined && isBlank(data) && startsOnSqlite(node));
     if (args.state === 'absent' || !isSqlite || isDisabled) return without(observed, node);
     const when = cronSchedule(cron);
     if (when === undefined) {

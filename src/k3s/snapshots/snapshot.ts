@@ -7,7 +7,13 @@ import { savingNeeds, snapshotNeeds } from '../disk/snapshot-space.ts';
 import { askSpace, whyNoSpace } from '../disk/space.ts';
 import { installedBinary } from '../facts/binary.ts';
 import { apiReady } from '../facts/nodes.ts';
-import { type ServerData, serverData } from '../facts/server-data.ts';
+import {
+  hasOnlyCredentials,
+  hasSqliteFiles,
+  isBlank,
+  type ServerData,
+  serverData,
+} from '../facts/server-data.ts';
 import { inputOf } from '../inventory/operation-inputs.ts';
 import { askIdentities } from '../node/record-writes.ts';
 import { k3sStep } from '../node-view/k3s-step.ts';
@@ -29,21 +35,12 @@ const args = argumentsOf([], {
   ),
 });
 
-/** Why there can be no snapshot of a datastore, and what to do instead; `undefined` for etcd and SQLite. */
-function noSnapshots(
-  datastore: ServerData['datastore'],
-): { readonly because: string; readonly fix: string } | undefined {
-  switch (datastore) {
-    case 'etcd':
-    case 'sqlite':
-      return undefined;
-    case 'external': {
-      const { message, fix = '' } = externalDatastoreHasNoSnapshots();
-      return { because: message, fix };
-    }
-    case 'none':
-      return { because: 'the server has no cluster yet', fix: 'Create it first: fleet up.' };
-  }
+/** Why there can be no snapshot of a server's data, and what to do instead. */
+function noSnapshots(data: ServerData): { readonly because: string; readonly fix: string } | undefined {
+  if (isBlank(data)) return { because: 'the server has no cluster yet', fix: 'Create it first: fleet up.' };
+  if (!hasOnlyCredentials(data)) return undefined;
+  const { message, fix = '' } = externalDatastoreHasNoSnapshots();
+  return { because: message, fix };
 }
 
 export const k3sSnapshotStep = k3sStep({
@@ -65,12 +62,12 @@ export const k3sSnapshotStep = k3sStep({
   }),
   plan(observed, args, host) {
     const node = k3sNode(host);
-    const isSqlite = observed.data.datastore === 'sqlite';
+    const isSqlite = hasSqliteFiles(observed.data);
     const identity = identifyCluster(observed.identities);
     const isStale = hostsThatAre(identity, 'stale').includes(host.name);
     const obstacle =
       (isStale ? { because: `${host.name} has stale data`, fix: 'See fleet status.' } : undefined) ??
-      noSnapshots(observed.data.datastore) ??
+      noSnapshots(observed.data) ??
       (observed.api === true || isSqlite
         ? undefined
         : { because: `the API of ${host.name} is not ready: ${observed.api}`, fix: 'See fleet status.' });

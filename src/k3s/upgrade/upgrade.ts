@@ -16,6 +16,7 @@ import {
   upgradeProblem,
 } from '../../k3s/rules/version.ts';
 import { type StagedBinaries, stagedBinaries } from '../facts/binary.ts';
+import { hasEtcdFiles } from '../facts/server-data.ts';
 import type { OperationInputs } from '../inventory/operation-inputs.ts';
 import { answeringServer } from '../node/cluster-nodes.ts';
 import { confirmPlaybook, prepareClusterRun } from '../operation/cluster-run.ts';
@@ -194,7 +195,7 @@ async function observeCluster(
     api: k3sNodes,
     data: serverData(nodeViewOf(loaded, host).settings),
   }));
-  const hasEtcd = servers.some(({ facts }) => facts.data?.datastore === 'etcd');
+  const hasEtcd = servers.some(({ facts }) => hasEtcdFiles(facts.data));
   const nodes = answeringServer(new Map(servers.map(({ host, facts }) => [host.name, facts.api])))?.nodes;
   const reported = nodes
     ?.filter((node) => node.controlPlane)

@@ -1,6 +1,12 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { classifyServer } from '../../../src/k3s/facts/server-data.ts';
+import {
+  classifyServer,
+  hasEtcdFiles,
+  hasOnlyCredentials,
+  hasSqliteFiles,
+  isBlank,
+} from '../../../src/k3s/facts/server-data.ts';
 import { restoreOnS1 } from '../rules/identities-of.ts';
 import { type Disk, makeDisk } from './server-disks.ts';
 
@@ -26,7 +32,7 @@ const isRemoved = /removed from etcd.*would create an empty cluster\. .*fleet up
 const hasNoLog = /wal has no write-ahead log/;
 const hasNoToken = /without a token to join with.*fleet up/;
 
-/** A disk, its state and datastore for fleet, and the reason for which the guard stops k3s. */
+/** A disk, its state and its files for fleet, and the reason for which the guard stops k3s. */
 // biome-ignore format: one disk a line
 const disks: readonly (readonly [string, Disk, string, RegExp | undefined])[] = [
   ['etcd', { files: wal }, 'current etcd', starts],
@@ -34,27 +40,30 @@ const disks: readonly (readonly [string, Disk, string, RegExp | undefined])[] = 
   ['etcd that a restore holds', { server: { isHeld: true }, files: wal }, 'current etcd', /a restore or a rollback/],
   ['SQLite', { server: hadSqlite, files: sqlite }, 'current sqlite', starts],
   ['SQLite that a restore has put in the place of etcd', { server: { isHeld: true }, record: restored, files: sqlite }, 'current sqlite', /a restore/],
-  ['an external database', { files: { ...credentials, ...config('datastore-endpoint: postgres://a') } }, 'current external', starts],
-  ['disable-etcd', { files: { ...credentials, ...config('disable-etcd: true') } }, 'current external', starts],
-  ['disable-etcd, and the backup of its member', { files: { ...credentials, ...config('server: https://a\ndisable-etcd: true'), 'DB/etcd-backup-1/name': 's1' } }, 'current external', starts],
-  ['nothing yet', { server: { hadDatabase: false } }, 'empty none', starts],
-  ['nothing, and no record', { record: () => undefined }, 'empty none', starts],
-  ['CAs for a new cluster', { record: () => undefined, files: { 'DATA/server/tls/server-ca.crt': 'ca' } }, 'empty none', starts],
-  ['the credentials of a refused join', { server: { hadDatabase: false }, files: credentials }, 'empty external', starts],
+  ['an external database', { files: { ...credentials, ...config('datastore-endpoint: postgres://a') } }, 'current credentials', starts],
+  ['disable-etcd', { files: { ...credentials, ...config('disable-etcd: true') } }, 'current credentials', starts],
+  ['disable-etcd, and the backup of its member', { files: { ...credentials, ...config('server: https://a\ndisable-etcd: true'), 'DB/etcd-backup-1/name': 's1' } }, 'current credentials', starts],
+  ['an external database beside state.db', { server: hadSqlite, files: { ...credentials, ...sqlite, ...config('datastore-endpoint: postgres://a') } }, 'current sqlite', starts],
+  ['CAs for a new external database', { files: { 'DATA/server/tls/server-ca.crt': 'ca', ...config('datastore-endpoint: postgres://a') } }, 'current blank', starts],
+  ['damaged etcd, and no record', { record: () => undefined, files: emptyWal }, 'empty etcd', starts],
+  ['nothing yet', { server: { hadDatabase: false } }, 'empty blank', starts],
+  ['nothing, and no record', { record: () => undefined }, 'empty blank', starts],
+  ['CAs for a new cluster', { record: () => undefined, files: { 'DATA/server/tls/server-ca.crt': 'ca' } }, 'empty blank', starts],
+  ['the credentials of a refused join', { server: { hadDatabase: false }, files: credentials }, 'empty credentials', starts],
 
-  ['nothing any more', {}, 'missing none', isMissing],
-  ['only credentials and backups', { files: { ...credentials, 'DB/snapshots/a': 'x', 'DB/etcd-old-1/name': 'x' } }, 'missing external', isMissing],
-  ['only the name of a member', { files: { 'DB/etcd/name': 's1' } }, 'missing none', isMissing],
-  ['disable-etcd turned off', { args: 'server --disable-etcd=false' }, 'missing none', isMissing],
-  ['no disk', { server: onSsd }, 'unmounted none', /not mounted at \/mnt\/ssd\. Mount it/],
-  ['no disk, and a server to join', { server: onSsd, files: address, env }, 'unmounted none', /not mounted/],
+  ['nothing any more', {}, 'missing blank', isMissing],
+  ['only credentials and backups', { files: { ...credentials, 'DB/snapshots/a': 'x', 'DB/etcd-old-1/name': 'x' } }, 'missing credentials', isMissing],
+  ['only the name of a member', { files: { 'DB/etcd/name': 's1' } }, 'missing blank', isMissing],
+  ['disable-etcd turned off', { args: 'server --disable-etcd=false' }, 'missing blank', isMissing],
+  ['no disk', { server: onSsd }, 'unmounted blank', /not mounted at \/mnt\/ssd\. Mount it/],
+  ['no disk, and a server to join', { server: onSsd, files: address, env }, 'unmounted blank', /not mounted/],
 
-  ['a tombstone', { files: tombstone }, 'removed none', isRemoved],
-  ['a tombstone and cluster-init', { files: { ...tombstone, ...config('cluster-init: true') }, env }, 'removed none', isRemoved],
-  ['a tombstone beside state.db', { server: hadSqlite, files: { ...tombstone, ...sqlite } }, 'removed none', isRemoved],
-  ['a tombstone beside state.db.migrated', { files: { ...tombstone, 'DB/state.db.migrated': 'x' } }, 'removed none', isRemoved],
-  ['a tombstone, an address and no token', { files: { ...tombstone, ...address } }, 'removed none', hasNoToken],
-  ['a tombstone, an address and a token', { files: { ...tombstone, ...address }, env }, 'removed none', starts],
+  ['a tombstone', { files: tombstone }, 'removed blank', isRemoved],
+  ['a tombstone and cluster-init', { files: { ...tombstone, ...config('cluster-init: true') }, env }, 'removed blank', isRemoved],
+  ['a tombstone beside state.db', { server: hadSqlite, files: { ...tombstone, ...sqlite } }, 'removed blank', isRemoved],
+  ['a tombstone beside state.db.migrated', { files: { ...tombstone, 'DB/state.db.migrated': 'x' } }, 'removed blank', isRemoved],
+  ['a tombstone, an address and no token', { files: { ...tombstone, ...address } }, 'removed blank', hasNoToken],
+  ['a tombstone, an address and a token', { files: { ...tombstone, ...address }, env }, 'removed blank', starts],
 
   ['an empty member/wal', { files: emptyWal }, 'damaged etcd', hasNoLog],
   ['only a temporary file in member/wal', { files: { 'DB/etcd/member/wal/0.tmp': 'x' } }, 'damaged etcd', hasNoLog],
@@ -65,30 +74,37 @@ const disks: readonly (readonly [string, Disk, string, RegExp | undefined])[] = 
   ['only state.db.migrated', { files: { ...credentials, ...config('cluster-init: true'), 'DB/state.db.migrated': 'x' } }, 'damaged etcd', isMissing],
   ['an empty state.db', { server: hadSqlite, files: { ...credentials, 'DB/state.db': '' } }, 'damaged sqlite', isMissing],
 
-  ['a join by flags', { args: 'server --server https://a:6443 --token secret' }, 'missing none', starts],
-  ['a join by short flags', { args: 'server -s https://a:6443 -t secret' }, 'missing none', starts],
-  ['a join by flags with one dash', { args: 'server -server https://a:6443 -token=-secret' }, 'missing none', starts],
-  ['a join by variables', { env: { ...env, K3S_URL: 'https://a:6443' } }, 'missing none', starts],
-  ['a join by a drop-in', { files: { 'config.yaml.d/a.yml': '"server": \'https://a:6443\'\r\ntoken: "#1"\r\n' } }, 'missing none', starts],
-  ['a join in JSON', { files: config('{"server": "https://a:6443", "token": "secret"}') }, 'missing none', starts],
-  ['a token on the line below its key', { files: config('server: https://a\ntoken:\n  secret') }, 'missing none', starts],
-  ['a token file', { files: { ...address, 'OTHER/token': 'secret\n' }, env: { K3S_TOKEN_FILE: 'OTHER/token' } }, 'missing none', starts],
-  ['a token file at a relative path', { files: address, args: 'server --token-file token' }, 'missing none', starts],
-  ['an address, and only server/token', { files: { ...credentials, ...address } }, 'missing external', hasNoToken],
-  ['an address, and only an agent-token', { files: address, args: 'server --agent-token secret' }, 'missing none', hasNoToken],
-  ['an empty token that overrides the variable', { files: config('token:\nserver: https://a'), env }, 'missing none', hasNoToken],
-  ['a token of null', { files: config('server: https://a\ntoken: null') }, 'missing none', hasNoToken],
-  ['an empty token file beside a token', { files: { ...address, 'OTHER/token': ' \n' }, args: 'server --token-file OTHER/token', env }, 'missing none', hasNoToken],
-  ['a missing token file', { files: config('server: https://a\ntoken-file: OTHER/token'), env }, 'missing none', hasNoToken],
-  ['an address that is a comment', { files: config('# server: https://a\n'), env }, 'missing none', isMissing],
-  ['an address that a later drop-in empties', { files: { 'config.yaml.d/a.yml': 'server: https://a', 'config.yaml.d/b.yaml': 'server: ""' }, env }, 'missing none', isMissing],
-  ['an address that a flag empties', { args: 'server --server=', env: { ...env, K3S_URL: 'https://a' } }, 'missing none', isMissing],
+  ['a join by flags', { args: 'server --server https://a:6443 --token secret' }, 'missing blank', starts],
+  ['a join by short flags', { args: 'server -s https://a:6443 -t secret' }, 'missing blank', starts],
+  ['a join by flags with one dash', { args: 'server -server https://a:6443 -token=-secret' }, 'missing blank', starts],
+  ['a join by variables', { env: { ...env, K3S_URL: 'https://a:6443' } }, 'missing blank', starts],
+  ['a join by a drop-in', { files: { 'config.yaml.d/a.yml': '"server": \'https://a:6443\'\r\ntoken: "#1"\r\n' } }, 'missing blank', starts],
+  ['a join in JSON', { files: config('{"server": "https://a:6443", "token": "secret"}') }, 'missing blank', starts],
+  ['a token on the line below its key', { files: config('server: https://a\ntoken:\n  secret') }, 'missing blank', starts],
+  ['a token file', { files: { ...address, 'OTHER/token': 'secret\n' }, env: { K3S_TOKEN_FILE: 'OTHER/token' } }, 'missing blank', starts],
+  ['a token file at a relative path', { files: address, args: 'server --token-file token' }, 'missing blank', starts],
+  ['an address, and only server/token', { files: { ...credentials, ...address } }, 'missing credentials', hasNoToken],
+  ['an address, and only an agent-token', { files: address, args: 'server --agent-token secret' }, 'missing blank', hasNoToken],
+  ['an empty token that overrides the variable', { files: config('token:\nserver: https://a'), env }, 'missing blank', hasNoToken],
+  ['a token of null', { files: config('server: https://a\ntoken: null') }, 'missing blank', hasNoToken],
+  ['an empty token file beside a token', { files: { ...address, 'OTHER/token': ' \n' }, args: 'server --token-file OTHER/token', env }, 'missing blank', hasNoToken],
+  ['a missing token file', { files: config('server: https://a\ntoken-file: OTHER/token'), env }, 'missing blank', hasNoToken],
+  ['an address that is a comment', { files: config('# server: https://a\n'), env }, 'missing blank', isMissing],
+  ['an address that a later drop-in empties', { files: { 'config.yaml.d/a.yml': 'server: https://a', 'config.yaml.d/b.yaml': 'server: ""' }, env }, 'missing blank', isMissing],
+  ['an address that a flag empties', { args: 'server --server=', env: { ...env, K3S_URL: 'https://a' } }, 'missing blank', isMissing],
 ];
 
 it.each(disks)('a server with %s', async (_name, disk, expected, refusal) => {
   const { report, guard } = makeDisk(disk);
-  const { state, datastore } = classifyServer(await report());
-  expect(`${state} ${datastore}`).toBe(expected);
+  const data = classifyServer(await report());
+  const predicates = {
+    etcd: hasEtcdFiles,
+    sqlite: hasSqliteFiles,
+    credentials: hasOnlyCredentials,
+    blank: isBlank,
+  };
+  const files = Object.entries(predicates).flatMap(([name, holds]) => (holds(data) ? name : []));
+  expect([data.state, ...files].join(' ')).toBe(expected);
   const { status, stderr } = guard();
   expect([status, stderr]).toEqual(refusal === undefined ? [0, ''] : [78, expect.stringMatching(refusal)]);
   if (refusal !== undefined) expect(stderr).toMatch(/To start anyway, delete \S+\/fleet-cluster\.json\./);

@@ -24,7 +24,7 @@ import { inUse } from '../../../src/k3s/facts/in-use.ts';
 import { installation } from '../../../src/k3s/facts/installation.ts';
 import { endingsInFile, endingsOfStarts } from '../../../src/k3s/facts/log-endings.ts';
 import { processStart, processStartIn } from '../../../src/k3s/facts/process-start.ts';
-import { serverData } from '../../../src/k3s/facts/server-data.ts';
+import { serverData, startingDatastore } from '../../../src/k3s/facts/server-data.ts';
 import { lastLogLines, startState } from '../../../src/k3s/facts/start.ts';
 import { k3sTraces } from '../../../src/k3s/facts/traces.ts';
 import { leftovers } from '../../../src/k3s/host/facts/interrupted-runs.ts';
@@ -178,7 +178,7 @@ describe('their answers on this machine', () => {
     ['missing', 'none', undefined],
   ])('the data of a server: %s', (name, datastore, token) => {
     const data = ask(serverData(serverIn(name)));
-    expect([data.datastore, data.token?.reveal()]).toEqual([datastore, token]);
+    expect([startingDatastore(data), data.token?.reveal()]).toEqual([datastore, token]);
   });
 
   it('image archives, and nothing else', () => {

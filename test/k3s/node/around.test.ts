@@ -28,6 +28,7 @@ import {
   noData as fresh,
   member,
   noConfigFiles,
+  onlyCredentials,
   plainInstallation,
   running,
   serverNode,
@@ -266,7 +267,7 @@ describe('a reinstalled host', () => {
       ['s2', { nodes: list }],
     ]);
 
-  const certificates: ServerData = { ...member, datastore: 'external', running: false };
+  const certificates: ServerData = { ...onlyCredentials, running: false };
 
   it.each<[string, string, boolean, ServerData, Map<string, K3sNodes | undefined>, RegExp]>([
     ['a wiped server that somebody started by hand', 's1', true, uninitialized, api(node('s1')), /^change/],

@@ -26,7 +26,7 @@ import {
   shownOf,
   writtenBy,
 } from '../rules/inventory-of.ts';
-import { member, plainInstallation, running, noData as wiped } from '../rules/seen-of.ts';
+import { dataOn, member, plainInstallation, running, noData as wiped } from '../rules/seen-of.ts';
 import { MovedRoot } from './moved-root.ts';
 
 const folder = { type: 'directory', mode: '0755', owner: 'root', group: 'root' } as const;
@@ -209,7 +209,7 @@ describe('registries.yaml', () => {
 
 describe('how a node joins its cluster', () => {
   const three = { servers: ['s1', 's2', 's3'] };
-  const sqlite: ServerData = { ...member, datastore: 'sqlite' };
+  const sqlite: ServerData = dataOn.sqlite;
   const all = (...data: readonly (ServerData | undefined)[]) =>
     new Map(data.map((one, index) => [`s${index + 1}`, one] as const));
 

@@ -19,7 +19,14 @@ import {
   shownOf,
   writtenBy,
 } from '../rules/inventory-of.ts';
-import { noData as empty, member as live, newTokenFacts, running, stopped } from '../rules/seen-of.ts';
+import {
+  noData as empty,
+  member as live,
+  newTokenFacts,
+  onlyCredentials,
+  running,
+  stopped,
+} from '../rules/seen-of.ts';
 import { planLines } from './plan-lines.ts';
 
 const serverEnv = '/etc/systemd/system/k3s.service.env';
@@ -430,7 +437,7 @@ describe('the token', () => {
       nodes: { servers: ['s1', 's2'] },
       there: installed('server', {}),
       inUse: stopped,
-      servers: servers({ ...live, datastore: 'external', running: false }, live),
+      servers: servers({ ...onlyCredentials, token: live.token, running: false }, live),
     });
     expect(parseEnvFile(writtenBy(plan, serverEnv).text).get('K3S_TOKEN')).toBe(clusterToken);
   });

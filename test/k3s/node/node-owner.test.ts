@@ -9,7 +9,7 @@ import { k3sStaleNodeStep } from '../../../src/k3s/node/stale-node.ts';
 import { k3sNodeAbsentStep } from '../../../src/k3s/removal/node-absent.ts';
 import { k3sOtherRoleStep } from '../../../src/k3s/removal/other-role.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
-import { agentNode, plainInstallation, running, serverNode } from '../rules/seen-of.ts';
+import { agentNode, noData, plainInstallation, running, serverNode } from '../rules/seen-of.ts';
 
 it.each<[string, string, string, Record<string, string>, boolean]>([
   ['its name and address', 'a1', '10.0.1.1', {}, false],
@@ -52,7 +52,7 @@ it.each<[string, AnyStep, Partial<K3sNode>]>([
     nodes: new Map([['s1', { nodes: [serverNode('s1'), agentNode('a1'), agentNode('a2', state)] }]]),
     service: running,
     there: { ...plainInstallation, otherRole: true },
-    data: { datastore: 'none' },
+    data: noData,
     traces: noTraces,
     barePods: new Map(),
     tokens: new Map(),

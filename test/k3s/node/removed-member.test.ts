@@ -4,7 +4,7 @@ import { serverData } from '../../../src/k3s/facts/server-data.ts';
 import { k3sRemovedMemberStep } from '../../../src/k3s/node/removed-member.ts';
 import { directories } from '../rules/identities-of.ts';
 import { actionsIn, decided, nodesOf, settled } from '../rules/inventory-of.ts';
-import { member, running, serverNode, stopped, uninitialized } from '../rules/seen-of.ts';
+import { dataOn, member, running, serverNode, stopped, uninitialized } from '../rules/seen-of.ts';
 
 const servers = ['s1', 's2', 's3'];
 const hostName = { inUse: 's1', onDisk: 's1' };
@@ -33,7 +33,7 @@ it('a stopped server whose Node was deleted hears of it from the other members, 
     stderr: '',
     code: 0,
   });
-  expect(plan).toMatchObject({ after: { data: { datastore: left.datastore, state: left.state } } });
+  expect(plan).toMatchObject({ after: { data: { state: left.state } } });
 });
 
 it('one that has started at boot is only waited for', async () => {
@@ -64,7 +64,7 @@ it.each([
     },
   ],
   ['it has only other files', { data: uninitialized }],
-  ['it has no data', { data: { ...member, datastore: 'none' as const } }],
+  ['it has no data', { data: dataOn.none }],
   ['nobody knows the Nodes', { nodes: new Map([['s2', { unavailable: 'no quorum' }]]) }],
 ])('nothing is started where %s', async (_why, more) => {
   const host = (await nodesOf({ servers }))('s1');

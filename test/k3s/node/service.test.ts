@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { type InUse, withNewer } from '../../../src/k3s/facts/in-use.ts';
 import type { K3sNode, K3sNodes } from '../../../src/k3s/facts/nodes.ts';
 import type { WrongDomain } from '../../../src/k3s/facts/selinux-domain.ts';
-import type { ServerData } from '../../../src/k3s/facts/server-data.ts';
+import { inState, type ServerData } from '../../../src/k3s/facts/server-data.ts';
 import type { StartState } from '../../../src/k3s/facts/start.ts';
 import { k3sReadyStep } from '../../../src/k3s/node/ready.ts';
 import { k3sServiceStep } from '../../../src/k3s/node/service.ts';
@@ -18,6 +18,7 @@ import {
   settled,
 } from '../rules/inventory-of.ts';
 import {
+  dataOn,
   noData as empty,
   member,
   noConfigFiles,
@@ -98,7 +99,7 @@ describe('the service', () => {
   });
 
   const at = (address: string) => api({ ...node('s1'), addresses: [address] });
-  it.each<[string, K3sNodes, ServerData['datastore'], boolean]>([
+  it.each<[string, K3sNodes, keyof typeof dataOn, boolean]>([
     ['its Node has another address', at('10.9.9.9'), 'sqlite', true],
     ['its Node has its address', at('10.0.0.1'), 'sqlite', false],
     ['no API can say', down, 'sqlite', true],
@@ -108,7 +109,7 @@ describe('the service', () => {
     const { plan } = await planned({
       nodes: { vars: { extra_server_args: '--node-ip 10.0.0.1' } },
       service: stopped,
-      data: { ...member, datastore },
+      data: dataOn[datastore],
       seen: new Map([['s1', answer]]),
     });
     expect(actionsIn(plan).indexOf('give the Node s1 the present address of its host')).toBe(
@@ -174,13 +175,13 @@ describe('the service', () => {
     });
 
     it('is restarted on the only server, whose API then knows no node', async () => {
-      const sqlite: ServerData = { ...member, datastore: 'sqlite' };
+      const sqlite: ServerData = dataOn.sqlite;
       const { plan } = await planned({ service: running, data: sqlite, seen: new Map([['s1', api()]]) });
       expect(plan).toMatchObject({ verdict: 'change', because: expect.stringMatching(/Node was deleted/) });
     });
 
     it('is restarted on a server that has left etcd, whose API does not answer', async () => {
-      const left: ServerData = { ...empty, running: true, state: 'removed' };
+      const left: ServerData = inState({ ...empty, running: true }, { state: 'removed' });
       const { plan, all, view } = await planned({
         nodes: three,
         service: running,
@@ -203,7 +204,7 @@ describe('the service', () => {
     ])('marks its etcd data after the log line %j: %s', async (line, isMarked) => {
       const folder = '/var/lib/rancher/k3s/server/db/etcd';
       const server = new MovedRoot({ [`${folder}/name`]: 's1', '/var/log/k3s.log': `"${line}"\n` });
-      const { plan } = await planned({ service: stopped, data: { ...empty, state: 'removed' } });
+      const { plan } = await planned({ service: stopped, data: inState(empty, { state: 'removed' }) });
       const mark =
         plan.verdict === 'change' ? plan.actions.find((one) => one.kind === 'run' && one.subject) : undefined;
       expect(mark?.kind === 'run' && server.run(mark.script).code).toBe(0);
@@ -212,7 +213,7 @@ describe('the service', () => {
 
     it('is restarted on a server without an etcd member', async () => {
       const seen = new Map([['s1', api(node('s2', { marks }))]]);
-      const external: ServerData = { ...member, datastore: 'external' };
+      const external: ServerData = dataOn.external;
       expect((await planned({ service: running, data: external, seen })).plan.verdict).toBe('change');
     });
 

@@ -16,7 +16,7 @@ import { k3sReleaseStep } from '../../../src/k3s/preflight/release.ts';
 import { k3sUpgradableStep } from '../../../src/k3s/preflight/upgradable.ts';
 import { k3sUpgradePathStep } from '../../../src/k3s/preflight/upgrade-path.ts';
 import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
-import { member, noConfigFiles, plainInstallation, serverNode } from '../rules/seen-of.ts';
+import { dataOn, member, noConfigFiles, plainInstallation, serverNode } from '../rules/seen-of.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'fleet-place-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -149,7 +149,7 @@ it.each<[string, string, AnyStep, object, object?]>([
 
 it('a server that cannot join is refused by its code', async () => {
   const servers = new Map([
-    ['s1', { ...member, datastore: 'sqlite' }],
+    ['s1', dataOn.sqlite],
     ['s2', member],
   ]);
   const [error] = await refusal(k3sMembershipStep, { servers }, {});

@@ -12,14 +12,14 @@ import { configPath } from '../../../src/k3s/rules/paths.ts';
 import { mustParseVersion, parseVersion } from '../../../src/k3s/rules/version.ts';
 import { rotating } from '../rules/identities-of.ts';
 import { type AnyPlan, decided, nodesOf, shownOf } from '../rules/inventory-of.ts';
-import { noData, plainInstallation } from '../rules/seen-of.ts';
+import { dataOn, noData, plainInstallation } from '../rules/seen-of.ts';
 
 /** Refusals before anything is changed on any host. */
 
 const ca = 'a'.repeat(64);
 const live = (password = 'the-live-password', hash = ca): Secret =>
   new Secret(`K10${hash}::server:${password}`);
-const member: ServerData = { ...noData, state: 'current', datastore: 'etcd', token: live(), running: true };
+const member: ServerData = { ...dataOn.etcd, token: live() };
 
 interface Cluster {
   readonly on?: string;
@@ -107,7 +107,7 @@ describe('settings that a cluster cannot change', () => {
       {
         args: undefined,
         vars: { cluster_cidr: '10.9.0.0/16' },
-        data: { ...member, datastore: 'none', token: undefined },
+        data: { ...dataOn.none, token: undefined },
       },
     ],
     [
@@ -141,7 +141,7 @@ describe('settings that a cluster cannot change', () => {
       {
         vars: yaml({ 'datastore-endpoint': 'postgres://u:p@new/k3s' }),
         config: { 'datastore-endpoint': 'postgres://u:p@old/k3s' },
-        data: { ...member, datastore: 'external', running: false },
+        data: { ...dataOn.external, token: live(), running: false },
       },
     ],
     ['a new name for a host that is no node yet', { args: undefined, vars: { hostname: 'other' } }],
@@ -202,7 +202,7 @@ describe('settings that a cluster cannot change', () => {
       {
         vars: yaml({ 'datastore-endpoint': 'postgres://u:hunter2@new/k3s' }),
         env: { K3S_DATASTORE_ENDPOINT: 'mysql://u:hunter2@tcp(old)/k3s' },
-        data: { ...member, datastore: 'external' },
+        data: { ...dataOn.external, token: live() },
       },
       /mysql:\/\/tcp\(old:3306\)\/k3s, but the inventory names postgres:\/\/new:5432\/k3s/,
     ],
@@ -211,7 +211,7 @@ describe('settings that a cluster cannot change', () => {
       {
         config: { 'datastore-endpoint': 'postgres://u:hunter2@db/k3s' },
         isWritten: true,
-        data: { ...member, datastore: 'external' },
+        data: { ...dataOn.external, token: live() },
       },
       /keeps its data in postgres:\/\/db:5432\/k3s, and the inventory no longer names it/,
     ],
@@ -275,7 +275,7 @@ describe('settings that a cluster cannot change', () => {
     ],
     [
       'any, where there is no cluster yet',
-      { vars: { token: 'another-one' }, data: { ...member, datastore: 'none', token: undefined } },
+      { vars: { token: 'another-one' }, data: { ...dataOn.none, token: undefined } },
     ],
   ])('a token that opens the cluster may be said: %s', async (_what, found) => {
     expect(await fixedSettings(found)).toMatchObject({ verdict: 'unchanged' });

@@ -3,7 +3,7 @@ import type { ServerData } from '../../../src/k3s/facts/server-data.ts';
 import { k3sUpgradePathStep, newTraefikCharts } from '../../../src/k3s/preflight/upgrade-path.ts';
 import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
 import { decided, nodesOf } from '../rules/inventory-of.ts';
-import { member, noData } from '../rules/seen-of.ts';
+import { dataOn, member, noData } from '../rules/seen-of.ts';
 
 const release = (text: string) => mustParseVersion(`${text}+k3s1`);
 
@@ -48,8 +48,8 @@ describe('the way to a release', () => {
 
   it.each<[string, readonly string[], string, ServerData | undefined]>([
     ['from etcd 3.5.26', ['v1.33.8'], 'v1.34.1', undefined],
-    ['of SQLite', ['v1.33.4'], 'v1.34.1', { ...member, datastore: 'sqlite' }],
-    ['of an external database', ['v1.33.4'], 'v1.34.1', { ...member, datastore: 'external' }],
+    ['of SQLite', ['v1.33.4'], 'v1.34.1', dataOn.sqlite],
+    ['of an external database', ['v1.33.4'], 'v1.34.1', dataOn.external],
     ['of a new cluster', ['v1.33.4'], 'v1.34.1', noData],
     ['of an upgrade that has begun', ['v1.34.1', 'v1.33.4'], 'v1.34.1', undefined],
   ])('is free: %s', async (_case, running, desired, data) => {
@@ -72,7 +72,7 @@ describe('the way to a release', () => {
       { etcdMinor: 5, data: { ...member, running: false } },
       undefined,
     ],
-    ['the server has SQLite', ['v1.33.11'], { data: { ...member, datastore: 'sqlite' } }, undefined],
+    ['the server has SQLite', ['v1.33.11'], { data: dataOn.sqlite }, undefined],
   ])('back to etcd 3.5, if %s', async (_case, running, observed, code) => {
     const plan = await planned(running, 'v1.33.10', observed);
     expect(plan).toMatchObject(code === undefined ? { verdict: 'unchanged' } : { code });

@@ -20,6 +20,7 @@ import { ApiFailure } from '../../../src/kubernetes/api-failure.ts';
 import { readFrom } from '../../kubernetes/api-with.ts';
 import { requests, variablesFor } from '../restore/rules/restore-requests.ts';
 import { type Nodes, nodesOf } from '../rules/inventory-of.ts';
+import { dataOn } from '../rules/seen-of.ts';
 import { app, type Cells, crashing, node as nodeRow, servedOf } from '../workloads/objects.ts';
 
 /** From the answers and previews of hosts to the waves that the engine gets. */
@@ -102,8 +103,7 @@ function answerOf(
   if (question.startsWith('installation')) return { otherRole: host.otherRole ?? false };
   if (question.startsWith('server-data'))
     return {
-      datastore: data,
-      state: host.left ? 'removed' : data === 'none' ? 'empty' : 'current',
+      ...(host.left ? { state: 'removed' } : dataOn[data]),
       token: data === 'none' ? undefined : new Secret(`K10${(host.ca ?? 'a').repeat(64)}::server:pw`),
     };
   if (question === 'nodes') return nodes === undefined || host.silent ? { unavailable: 'no' } : { nodes };

@@ -33,7 +33,7 @@ import {
   shownOf,
   writtenBy,
 } from '../rules/inventory-of.ts';
-import { member, newTokenFacts, plainInstallation } from '../rules/seen-of.ts';
+import { dataOn, member, newTokenFacts, plainInstallation } from '../rules/seen-of.ts';
 
 const env = '/etc/systemd/system/k3s.service.env';
 const running: InUse = {
@@ -47,7 +47,10 @@ const full = (password: string, hash = ca): string => `K10${hash}::server:${pass
 const fresh = 'the-fresh-password';
 const old = 'the-old-password';
 
-function source(password: string, more: Partial<ServerData> = {}): ServerData {
+function source(
+  password: string,
+  more: Partial<Pick<ServerData, 'token' | 'agentToken' | 'running'>> = {},
+): ServerData {
   return { ...member, token: new Secret(full(password)), ...more };
 }
 
@@ -373,14 +376,14 @@ describe('a new encryption key', () => {
 });
 
 describe('a snapshot', () => {
-  const observedWith = (datastore: ServerData['datastore'], api: true | string) => ({
+  const observedWith = (datastore: keyof typeof dataOn, api: true | string) => ({
     hostName: { inUse: 'S1' },
-    data: { ...source(old), datastore },
+    data: dataOn[datastore],
     binary: { version: parseVersion('v1.30.0+k3s1') },
     api,
     identities: identitiesOf(['s1']),
   });
-  const save = (datastore: ServerData['datastore'], required?: boolean, api: true | string = true) =>
+  const save = (datastore: keyof typeof dataOn, required?: boolean, api: true | string = true) =>
     planned(k3sSnapshotStep, { name: 'nightly', required }, observedWith(datastore, api));
 
   it('is made by k3s for etcd, and by fleet for SQLite even if no API answers', async () => {

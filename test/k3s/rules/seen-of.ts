@@ -3,7 +3,7 @@ import { Secret } from '../../../src/core/secrets/secret.ts';
 import type { InUse } from '../../../src/k3s/facts/in-use.ts';
 import type { Installation } from '../../../src/k3s/facts/installation.ts';
 import type { K3sNode } from '../../../src/k3s/facts/nodes.ts';
-import type { ServerData } from '../../../src/k3s/facts/server-data.ts';
+import { inState, type ServerData } from '../../../src/k3s/facts/server-data.ts';
 import { writtenFiles } from '../../../src/k3s/facts/written-files.ts';
 import type { ConfigFiles } from '../../../src/k3s/node-view/host-settings.ts';
 import { clusterToken } from './inventory-of.ts';
@@ -21,7 +21,8 @@ export const stopped: InUse = { ...running, state: 'inactive', invocation: '' };
 /** The data of a server that never ran. */
 export const noData: ServerData = {
   state: 'empty',
-  datastore: 'none',
+  unusedFiles: undefined,
+  hasCredentials: false,
   token: undefined,
   running: false,
   hasClusterFiles: false,
@@ -29,14 +30,30 @@ export const noData: ServerData = {
   isHalfMoved: false,
 };
 /** Of a member of etcd. */
-export const member: ServerData = {
-  ...noData,
-  state: 'current',
-  datastore: 'etcd',
-  token: new Secret(clusterToken),
-  running: true,
-  hasClusterFiles: true,
-};
+export const member: ServerData = inState(
+  { ...noData, token: new Secret(clusterToken), running: true, hasClusterFiles: true },
+  { state: 'current', database: 'etcd' },
+);
+
+/** The data of a running server, by where its cluster is stored. */
+export const dataOn = {
+  etcd: member,
+  sqlite: inState(member, { state: 'current', database: 'sqlite' }),
+  external: inState(member, {
+    state: 'current',
+    setting: 'datastore-endpoint',
+    unusedFiles: undefined,
+    hasCredentials: true,
+  }),
+  none: inState(member, { state: 'empty', unusedFiles: undefined, hasCredentials: false }),
+} satisfies Record<string, ServerData>;
+
+/** Of a server whose join was refused. */
+export const onlyCredentials: ServerData = inState(member, {
+  state: 'empty',
+  unusedFiles: undefined,
+  hasCredentials: true,
+});
 
 /** A server as the API tells of it, with a vote in etcd. */
 export function serverNode(name: string, more: Partial<K3sNode> = {}): K3sNode {
@@ -78,6 +95,9 @@ export const noConfigFiles: ConfigFiles = {
 };
 
 /** A stopped server whose `db` has files, but no etcd database. */
-export const uninitialized: ServerData = { ...member, running: false, state: 'damaged' };
+export const uninitialized: ServerData = inState(
+  { ...member, running: false },
+  { state: 'damaged', unusedFiles: 'etcd', hasCredentials: true },
+);
 
 export const newTokenFacts = { seed: new Secret('seed'), binary: {} };

@@ -1,6 +1,5 @@
 import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
-import type { ServerData } from '../../../src/k3s/facts/server-data.ts';
 import {
   type SnapshotSchedule,
   snapshotSchedule,
@@ -8,7 +7,7 @@ import {
 import { k3sSnapshotScheduleStep } from '../../../src/k3s/snapshots/snapshot-schedule.ts';
 import { emptyFolder } from '../../cli/run-fleet.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
-import { member } from '../rules/seen-of.ts';
+import { dataOn } from '../rules/seen-of.ts';
 
 const empty: SnapshotSchedule = {
   manager: 'systemd',
@@ -28,11 +27,11 @@ interface Planned {
 async function planned(
   schedule: SnapshotSchedule,
   config = '',
-  datastore: ServerData['datastore'] = 'sqlite',
+  datastore: keyof typeof dataOn = 'sqlite',
   state?: 'absent',
 ): Promise<Planned> {
   const view = (await nodesOf({ servers: ['s1'], vars: { server_config_yaml: config } }))('s1');
-  const data = { ...member, datastore };
+  const data = dataOn[datastore];
   const hostName = { inUse: 's1' } as never;
   return k3sSnapshotScheduleStep.plan({ hostName, data, schedule }, { state }, view) as Planned;
 }

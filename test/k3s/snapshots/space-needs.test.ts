@@ -5,6 +5,7 @@ import { k3sNode } from '../../../src/k3s/node-view/node.ts';
 import { withRoomToSave } from '../../../src/k3s/snapshots/server-states.ts';
 import { disk, spaceOn } from '../disk/space-fixtures.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
+import { dataOn } from '../rules/seen-of.ts';
 
 it('a restored etcd needs room for the copy that k3s reads at its start', () => {
   const space = spaceOn(disk(1.5e9));
@@ -17,13 +18,16 @@ it.each([
   ['sqlite', 1.9e9, 0],
   ['etcd', 3.1e9, 1],
   ['etcd', 2.9e9, 0],
-])('1 GB of %s with %d bytes free: %i server saves it before a restore', async (datastore, free, count) => {
-  const host = (await nodesOf())('s1');
-  const server = {
-    host,
-    node: k3sNode(host),
-    data: { datastore },
-    space: spaceOn(disk(free), { bytesOf: { [datastore]: 1e9 } }),
-  };
-  expect(withRoomToSave([server as never], 'nightly')).toHaveLength(count);
-});
+] as const)(
+  '1 GB of %s with %d bytes free: %i server saves it before a restore',
+  async (datastore, free, count) => {
+    const host = (await nodesOf())('s1');
+    const server = {
+      host,
+      node: k3sNode(host),
+      data: dataOn[datastore],
+      space: spaceOn(disk(free), { bytesOf: { [datastore]: 1e9 } }),
+    };
+    expect(withRoomToSave([server as never], 'nightly')).toHaveLength(count);
+  },
+);

@@ -23,7 +23,7 @@ import { emptyFolder } from '../../cli/run-fleet.ts';
 import { restoreOf, variablesFor } from '../restore/rules/restore-requests.ts';
 import { identitiesOf, restoreOnS1, withRecordIn } from '../rules/identities-of.ts';
 import { type AnyPlan, nodesOf, scriptsIn } from '../rules/inventory-of.ts';
-import { member, stopped } from '../rules/seen-of.ts';
+import { dataOn, stopped } from '../rules/seen-of.ts';
 import { sqliteFile } from './sqlite-file.ts';
 
 const stamp = '20261121-003000';
@@ -111,7 +111,7 @@ touch ${programs}/done; echo 'newer database' > ${folder}/db/state.db; echo 2222
 
 describe('restoring SQLite', () => {
   const identities = identitiesOf(['s1'], { restore: restoreOnS1 });
-  const data: ServerData = { ...member, datastore: 'sqlite', token, running: false };
+  const data: ServerData = { ...dataOn.sqlite, token, running: false };
 
   /** A server with a snapshot, whose database has changed since. */
   const changed = async (config?: string) => {
@@ -136,8 +136,10 @@ describe('restoring SQLite', () => {
       ...made.view,
       vars: made.view.vars.with(variablesFor(restoreOf({ name, isSqlite: true, token: given }).restore_plan)),
     });
-    const unpack = (given?: Secret, moved: Partial<ServerData> = {}) =>
-      run(k3sRestoreUnpackedStep.plan({ data: { ...data, ...moved }, identities }, {}, restoring(given)));
+    const unpack = (
+      given?: Secret,
+      moved: Partial<Pick<ServerData, 'token' | 'movedAside' | 'isHalfMoved'>> = {},
+    ) => run(k3sRestoreUnpackedStep.plan({ data: { ...data, ...moved }, identities }, {}, restoring(given)));
     const restore = () =>
       run(k3sRestoreSqliteStep.plan({ identities, service: stopped, data }, {}, restoring()));
     return { ...made, name, phase, unpack, restore, aside: join(folder, `db-before-restore-${stamp}`) };

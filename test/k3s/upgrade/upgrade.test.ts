@@ -33,10 +33,12 @@ import {
 } from '../rules/inventory-of.ts';
 import {
   agentNode as agent,
+  dataOn,
   member,
   noConfigFiles,
   noData,
   serverNode as node,
+  onlyCredentials,
   plainInstallation,
   running,
   uninitialized,
@@ -287,7 +289,7 @@ describe('putting back', () => {
     expect(scriptsIn(plan)).toContain('touch "$temporary"');
   });
 
-  const refusedJoin = { data: { ...member, datastore: 'external' } };
+  const refusedJoin = { data: onlyCredentials };
   it.each<[string, object, string, string?]>([
     ['whose join was refused', refusedJoin, 'unchanged'],
     ['whose own config has cluster-init', { ...refusedJoin, keptConfig: '' }, 'unchanged'],
@@ -295,7 +297,7 @@ describe('putting back', () => {
     ['that was wiped', { data: noData }, 'unchanged'],
     ['with a tombstone', { data: { ...noData, state: 'removed' } }, 'unchanged'],
     ['with its etcd data', {}, 'change'],
-    ['that still has SQLite', { data: { ...member, datastore: 'sqlite' } }, 'change'],
+    ['that still has SQLite', { data: dataOn.sqlite }, 'change'],
     ['that would join', { ...refusedJoin, keptConfig: 'server: https://10.0.0.2:6443' }, 'change'],
     ['with an external database', refusedJoin, 'change', 'datastore-endpoint: http://db:2379'],
     ['without etcd', refusedJoin, 'change', 'disable-etcd: true'],
@@ -410,7 +412,7 @@ describe('the end of a failed change', () => {
 describe('a backup before an upgrade', () => {
   const save = async (
     observed: {
-      data?: Partial<ServerData>;
+      data?: ServerData;
       /** Oldest first. */
       files?: readonly string[];
       api?: K3sNodes;
@@ -426,10 +428,10 @@ describe('a backup before an upgrade', () => {
     const all = {
       hostName: named('s1'),
       wanted: mustParseVersion(observed.wanted ?? next),
-      servers: new Map([['s1', { ...member, ...observed.data }]]),
+      servers: new Map([['s1', observed.data ?? member]]),
       binary: { machine: 'x86_64', version: mustParseVersion(old) },
       nodes: new Map([['s1', observed.api ?? told(node('s1'))]]),
-      snapshots: new Map([[observed.data?.datastore === 'sqlite' ? 's1' : 's2', folder(observed.files)]]),
+      snapshots: new Map([[observed.data?.database === 'sqlite' ? 's1' : 's2', folder(observed.files)]]),
     };
     return { plan: decided(k3sSavedBeforeStep, all, view), all, view };
   };
@@ -444,7 +446,7 @@ describe('a backup before an upgrade', () => {
   const earlier = 'fleet-before-v1.34.1-k3s1-s2-1';
   const api = told(node('s1'), node('s2', { version: next }));
   const down = { unavailable: 'refused' };
-  const stoppedSqlite = { running: false, datastore: 'sqlite' } as const;
+  const stoppedSqlite = { ...dataOn.sqlite, running: false };
   it.each<[string, Parameters<typeof save>[0], string]>([
     ['another server has been upgraded after it', { api, files: [earlier] }, 'unchanged'],
     ['it is from an earlier attempt', { files: [earlier] }, 'change'],
@@ -453,18 +455,14 @@ describe('a backup before an upgrade', () => {
     ['it is for another version', { api, files: ['fleet-before-v1.34.1-k3s10-s2-1'] }, 'change'],
     ['the server has no Node', { api: told(node('s2')) }, 'change'],
     ['etcd has no quorum', { api: down }, 'unchanged'],
-    [
-      'a server with SQLite is stopped',
-      { data: { running: false, datastore: 'sqlite' }, api: down },
-      'change',
-    ],
+    ['a server with SQLite is stopped', { data: stoppedSqlite, api: down }, 'change'],
     ['it has stopped in this upgrade', { data: stoppedSqlite, files: [earlier] }, 'unchanged'],
     [
       'that upgrade was rolled back',
       { data: stoppedSqlite, files: [earlier, 'before-rollback-1-s1-2'] },
       'change',
     ],
-    ['the server is stopped', { data: { running: false } }, 'unchanged'],
+    ['the server is stopped', { data: { ...member, running: false } }, 'unchanged'],
   ])('is saved anew or not, if %s', async (_, observed, verdict) => {
     expect((await save(observed)).plan.verdict).toBe(verdict);
   });
@@ -484,7 +482,7 @@ describe('a backup before an upgrade', () => {
   });
 
   it('is a snapshot of SQLite, also before it becomes etcd', async () => {
-    const sqlite = { datastore: 'sqlite' as const };
+    const sqlite = dataOn.sqlite;
     const one = { servers: ['s1'] };
     expect(scriptsIn((await save({ data: sqlite }, one)).plan)).toContain('fleet-before-v1.34.1-k3s1-s1"-$(');
     expect((await save({ data: sqlite, wanted: old }, one)).plan.verdict).toBe('unchanged');
@@ -494,14 +492,14 @@ describe('a backup before an upgrade', () => {
   });
 
   it('of an external database is left to the user', async () => {
-    expect((await save({ data: { datastore: 'external' } })).plan).toMatchObject({
+    expect((await save({ data: dataOn.external })).plan).toMatchObject({
       verdict: 'unchanged',
       warning: { code: 'EXTERNAL_DATASTORE' },
     });
   });
 
   it('lets k3s continue however the copy ends', async () => {
-    const script = scriptsIn((await save({ data: { datastore: 'sqlite' } }, { servers: ['s1'] })).plan);
+    const script = scriptsIn((await save({ data: dataOn.sqlite }, { servers: ['s1'] })).plan);
     expect(script.indexOf('kill -CONT')).toBeLessThan(script.indexOf('kill -STOP'));
     expect(spawnSync('sh', ['-n'], { input: script }).status).toBe(0);
   });
@@ -517,7 +515,7 @@ describe('a host with the other role', () => {
       former: plainInstallation,
       ...noConfigFiles,
       service: running,
-      data: { datastore: 'none', token: undefined, running: true, hostName: on },
+      data: { ...noData, running: true, hostName: on },
       traces: { ...noTraces, serverUninstaller: true, paths: ['/etc/rancher/k3s'] },
       saved: new Map(),
       hostName: named(on),
