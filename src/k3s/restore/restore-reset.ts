@@ -7,7 +7,7 @@ import { asideFolder, credentialFiles, sharedBootstrapFiles } from '../facts/asi
 import { disarmSpaceAlarms, etcdFunctions } from '../facts/etcd-requests.ts';
 import type { InUse } from '../facts/in-use.ts';
 import type { Installation } from '../facts/installation.ts';
-import type { ServerData } from '../facts/server-data.ts';
+import { hasEtcdFiles, inState, type ServerData } from '../facts/server-data.ts';
 import type { Finding } from '../facts/server-report.ts';
 import { askIdentities, ownRecordScript, writeRecords } from '../node/record-writes.ts';
 import { copyCredentialsBack, emptyServer, serverDataFunctions } from '../node/set-aside.ts';
@@ -148,9 +148,7 @@ export const k3sRestoreResetStep = restoreStep<Reset, Observed>({
     const done = withOperation(identity, { restore: { ...restore, phase: 'restored' } });
     const running = refuseUnlessStopped(observed.service);
     if (running !== undefined) return running;
-    const others = [...observed.servers].filter(
-      ([name, data]) => name !== host.name && data?.datastore === 'etcd',
-    );
+    const others = [...observed.servers].filter(([name, data]) => name !== host.name && hasEtcdFiles(data));
     if (others.length > 0) {
       return refuse(
         `${others.map(([name]) => name).join(', ')} still has the old database: there would be two clusters`,
@@ -204,7 +202,7 @@ export function withDatabase(
 
 function restored(data: ServerData | undefined, isOwn: boolean): ServerData | undefined {
   return isOwn && data !== undefined
-    ? { ...data, state: 'current', datastore: 'etcd', hasClusterFiles: true }
+    ? inState({ ...data, hasClusterFiles: true }, { state: 'current', database: 'etcd' })
     : data;
 }
 

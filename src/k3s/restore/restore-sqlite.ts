@@ -5,7 +5,7 @@ import type { HostView } from '../../engine/step.ts';
 import { change, type Plan, refuse, refuseWith, unchanged } from '../../engine/step.ts';
 import { asideFolder } from '../facts/aside-folders.ts';
 import type { InUse } from '../facts/in-use.ts';
-import type { ServerData } from '../facts/server-data.ts';
+import { inState, type ServerData } from '../facts/server-data.ts';
 import { askIdentities, ownRecordScript, writeRecords } from '../node/record-writes.ts';
 import { copyCredentialsBack, emptyServer, serverDataFunctions } from '../node/set-aside.ts';
 import { k3sNode } from '../node-view/node.ts';
@@ -177,7 +177,10 @@ rm -rf "$work"`,
         touches: ['k3s:snapshots:*', 'file:*', 'content:*'],
         after: {
           identities: withDatabase(writeRecords(done, host.name).identities, host.name, 'sqlite'),
-          data: { ...observed.data, state: 'current', datastore: 'sqlite', hasClusterFiles: true },
+          data: inState(
+            { ...observed.data, hasClusterFiles: true },
+            { state: 'current', database: 'sqlite' },
+          ),
         },
       },
     );

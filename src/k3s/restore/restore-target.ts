@@ -4,6 +4,7 @@ import { constants, gunzipSync } from 'node:zlib';
 import { usageError } from '../../core/errors.ts';
 import { nearest } from '../../core/nearest.ts';
 import type { RestoreRecord } from '../facts/cluster-record.ts';
+import { hasEtcdFiles, hasOnlyCredentials, hasSqliteFiles } from '../facts/server-data.ts';
 import { k3sSetting } from '../node-view/written-settings.ts';
 import type { ClusterIdentity } from '../planner/cluster-identity.ts';
 import type { SnapshotPlace } from '../snapshots/inspect.ts';
@@ -112,9 +113,10 @@ export function refuseOtherDatastore(
   { shared }: ClusterIdentity,
 ): void {
   const isSqlite = isSqliteSnapshot(snapshot);
+  const ofFiles = hasEtcdFiles(data) ? 'etcd' : hasSqliteFiles(data) ? 'sqlite' : undefined;
   // A server that has lost only its database still has the settings and the credentials for it.
-  const datastore = data?.datastore === 'external' ? shared.datastore : data?.datastore;
-  const isServerEmpty = datastore === 'none' || datastore === undefined;
+  const datastore = hasOnlyCredentials(data) ? shared.datastore : ofFiles;
+  const isServerEmpty = datastore === undefined;
   const hasClusterInit = k3sSetting(node, 'cluster-init') === 'true';
   const hasOtherServers = node.servers.length > 1;
   const willBeEtcd = isServerEmpty && (hasClusterInit || hasOtherServers);

@@ -1,5 +1,6 @@
 import { FleetError, usageError } from '../../core/errors.ts';
 import { oneLine } from '../../core/wording.ts';
+import { isBlank } from '../facts/server-data.ts';
 import { conditionsOf } from '../history/operation-table.ts';
 import { namedRelease } from '../node-view/queries.ts';
 import { type OperationContext, warn } from '../operation/context.ts';
@@ -85,7 +86,8 @@ export async function restoreSnapshot(
     else requireRestorable(options.snapshot ?? snapshot, content, reader, context);
   }
   const tokenFile = fileForToken(target, loaded, token);
-  const mayHaveEtcdSettings = isLost && isSqliteSnapshot(snapshot) && target.data?.datastore === 'none';
+  const mayHaveEtcdSettings =
+    isLost && isSqliteSnapshot(snapshot) && target.data !== undefined && isBlank(target.data);
   const open = identity.shared.operation.restore;
   // A held server has saved its snapshot before it stopped, and its database may not be the cluster's any more.
   const isHeld = open !== undefined && identity.servers.some(({ record }) => record?.server.isHeld);

@@ -1,5 +1,6 @@
 import type { DeclaredProblem } from '../../core/declare-error.ts';
 import { isRestoreOfRollback, type RollbackRecord } from '../facts/cluster-record.ts';
+import { hasEtcdFiles } from '../facts/server-data.ts';
 import { rollbackUnfinished } from '../history/error-codes.ts';
 import { agentDowngrade } from '../planner/error-codes.ts';
 import { etcdMinorOf, hasOutgrownEtcd, precedesEtcdUpgrade } from '../rules/etcd-path.ts';
@@ -123,7 +124,7 @@ function versionOfData(
   const installed = cluster.servers.flatMap(({ binary }) => binary?.version ?? []).sort(compareVersions);
   const [oldest = version, newest = version] = [installed[0], installed.at(-1)];
   const members = cluster.servers
-    .filter(({ data }) => data?.datastore === 'etcd')
+    .filter(({ data }) => hasEtcdFiles(data))
     .map(({ binary, data, etcdMinor }) => ({
       installed: binary?.version,
       running: data?.running,

@@ -12,6 +12,7 @@ import {
 import type { ServerState } from '../../../src/k3s/snapshots/server-states.ts';
 import { emptyFolder, fleet } from '../../cli/run-fleet.ts';
 import { identitiesOf, restoreOnS1 } from '../rules/identities-of.ts';
+import { dataOn } from '../rules/seen-of.ts';
 
 const now = new Date('2026-11-21T00:30:00Z');
 
@@ -87,7 +88,7 @@ describe('a snapshot of SQLite', () => {
     expect(named).toEqual(['plain.sqlite.tar', 'packed.sqlite.tar', 'etcd']);
   });
 
-  it.each<[string, string, boolean, string[]?]>([
+  it.each<[string, keyof typeof dataOn, boolean, string[]?]>([
     ['a-1.sqlite.tar', 'sqlite', false],
     ['a-1.sqlite.tar.gz', 'etcd', true],
     ['a-1', 'sqlite', true],
@@ -103,7 +104,7 @@ describe('a snapshot of SQLite', () => {
       extraArgs: [],
       settings: { extraInstallEnvs: {}, extraServiceEnvs: [] },
     };
-    const target = { ...server('s1', []), data: { datastore }, node } as unknown as ServerState;
+    const target = { ...server('s1', []), data: dataOn[datastore], node } as unknown as ServerState;
     const restore = () => refuseOtherDatastore(name, target, identifyCluster(new Map()));
     if (isRefused) expect(restore).toThrow(expect.objectContaining({ code: 'OTHER_DATASTORE' }));
     else expect(restore).not.toThrow();

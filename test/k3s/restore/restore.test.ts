@@ -44,6 +44,7 @@ import {
 import { type AnyPlan, decided, type Nodes, nodesOf, scriptsIn } from '../rules/inventory-of.ts';
 import {
   running as active,
+  dataOn,
   noConfigFiles,
   member as running,
   serverNode,
@@ -244,7 +245,7 @@ describe('the database of another server', () => {
 describe('resetting etcd', () => {
   const servers = (...others: (ServerData | undefined)[]) =>
     new Map([['s1', member], ...others.map((one, index) => [`s${index + 2}`, one] as const)]);
-  const emptied = { ...member, datastore: 'none' as const };
+  const emptied = dataOn.none;
   const observed = (more: object = {}) => ({
     identities: at('begun'),
     there,

@@ -6,6 +6,7 @@ import { lossesWithSnapshot } from '../../../src/k3s/rollback/losses.ts';
 import type { ObservedCluster } from '../../../src/k3s/rollback/observe.ts';
 import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
 import { recordedServer, restoreOnS1 } from '../rules/identities-of.ts';
+import { dataOn } from '../rules/seen-of.ts';
 
 const release = (text: string) => mustParseVersion(`v1.${text}+k3s1`);
 const record = JSON.parse(readFileSync(new URL('rollback-record-1.json', import.meta.url), 'utf8'));
@@ -29,7 +30,7 @@ function clusterOf(versions: string, { server, cluster, agent, isStopped }: Situ
     servers: servers.map((version) => ({
       host: { name: 's' },
       binary: { version: release(version) },
-      data: { datastore: 'etcd', running: true },
+      data: dataOn.etcd,
       api: true,
       snapshots: { files: [{ name: saved, at: new Date(0) }] },
       stored: [],
@@ -85,13 +86,7 @@ test.each<[what: string, servers: string, desired: string, Situation, decision: 
   ['a new etcd on all servers', '33.11 33.11', '33.10', {}, 'begin'],
   ['a new etcd on one server', '33.11 33.10', '33.10', { server: { etcdMinor: 5 } }, 'ROLLBACK_NOT_NEEDED'],
   ['a new etcd that all have run', '33.11 33.10', '33.10', { server: { etcdMinor: 6 } }, 'begin'],
-  [
-    'that patch with SQLite',
-    '33.11',
-    '33.10',
-    { server: { data: { datastore: 'sqlite' } } },
-    'ROLLBACK_NOT_NEEDED',
-  ],
+  ['that patch with SQLite', '33.11', '33.10', { server: { data: dataOn.sqlite } }, 'ROLLBACK_NOT_NEEDED'],
   ['only a newer agent', '33.10', '33.10', { agent: '34.1' }, 'MINOR_DOWNGRADE'],
   [
     'the old binary, down since the upgrade',
