@@ -189,7 +189,7 @@ export function hasSqliteFiles(data: ServerData | undefined): boolean {
 
 /**
  * Whether it has nothing that binds it to the token, the version or the settings of a cluster, so that it can join like a new host.
- * It may still have had a database, so this does not show that no cluster exists.
+ * It may still have had a database, so this does not show that no cluster exists: see `hasLostDatabase`.
  */
 export function isBlank(data: ServerData): boolean {
   switch (data.state) {
@@ -211,6 +211,11 @@ export function isBlank(data: ServerData): boolean {
 
 function hasRemains({ unusedFiles, hasCredentials }: ServerData): boolean {
   return unusedFiles !== undefined || hasCredentials === true;
+}
+
+/** Whether it had a database, and has none that it can use. */
+export function hasLostDatabase({ state }: ServerData): boolean {
+  return state === 'removed' || state === 'damaged' || state === 'missing' || state === 'unmounted';
 }
 
 /** Whether it has a cluster's credentials, but no files of its database: that is elsewhere or lost, or the join was refused. */

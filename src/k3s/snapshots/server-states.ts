@@ -6,7 +6,7 @@ import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
 import { type Installation, installation } from '../facts/installation.ts';
 import { apiReady } from '../facts/nodes.ts';
 import { type OldToken, oldTokens } from '../facts/old-tokens.ts';
-import { hasSqliteFiles, isBlank } from '../facts/server-data.ts';
+import { hasLostDatabase, hasSqliteFiles, isBlank } from '../facts/server-data.ts';
 import { serverIdentity } from '../facts/server-identity.ts';
 import { requireServer } from '../inventory/cluster.ts';
 import type { K3sNodeView } from '../node-view/node-view.ts';
@@ -127,9 +127,9 @@ export function readyServer(servers: readonly ServerState[]): ServerState {
   const ofCluster = servers.filter(({ data }) => data?.state !== 'stale');
   const found = ofCluster.find(({ api }) => api === true);
   if (found !== undefined) return found;
-  if (servers.every(({ failed, data }) => failed === undefined && data !== undefined && isBlank(data))) {
-    throw new FleetError(noClusterYet());
-  }
+  const isNew = ({ failed, data }: ServerState): boolean =>
+    failed === undefined && data !== undefined && isBlank(data) && !hasLostDatabase(data);
+  if (servers.every(isNew)) throw new FleetError(noClusterYet());
   const [first] = ofCluster.flatMap(({ failed, host, api }) =>
     failed === undefined ? [`${host.name}: ${api ?? 'no answer'}`] : [failed.message],
   );

@@ -8,6 +8,8 @@ import { askSpace, whyNoSpace } from '../disk/space.ts';
 import { installedBinary } from '../facts/binary.ts';
 import { apiReady } from '../facts/nodes.ts';
 import {
+  hasEtcdFiles,
+  hasLostDatabase,
   hasOnlyCredentials,
   hasSqliteFiles,
   isBlank,
@@ -36,7 +38,14 @@ const args = argumentsOf([], {
 });
 
 /** Why there can be no snapshot of a server's data, and what to do instead. */
-function noSnapshots(data: ServerData): { readonly because: string; readonly fix: string } | undefined {
+function noSnapshots(
+  host: string,
+  data: ServerData,
+): { readonly because: string; readonly fix: string } | undefined {
+  // An etcd that still runs may hold the last good copy of its damaged files.
+  if (data.state === 'damaged' && hasEtcdFiles(data)) return undefined;
+  if (hasLostDatabase(data))
+    return { because: `${host} has no usable database (${data.state})`, fix: 'See fleet status.' };
   if (isBlank(data)) return { because: 'the server has no cluster yet', fix: 'Create it first: fleet up.' };
   if (!hasOnlyCredentials(data)) return undefined;
   const { message, fix = '' } = externalDatastoreHasNoSnapshots();
@@ -67,7 +76,7 @@ export const k3sSnapshotStep = k3sStep({
     const isStale = hostsThatAre(identity, 'stale').includes(host.name);
     const obstacle =
       (isStale ? { because: `${host.name} has stale data`, fix: 'See fleet status.' } : undefined) ??
-      noSnapshots(observed.data) ??
+      noSnapshots(host.name, observed.data) ??
       (observed.api === true || isSqlite
         ? undefined
         : { because: `the API of ${host.name} is not ready: ${observed.api}`, fix: 'See fleet status.' });
