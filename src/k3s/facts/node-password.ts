@@ -9,16 +9,5 @@ export const hasNodePassword: Fact<boolean> = {
   parse: ({ stdout }) => stdout.trim() === 'yes',
 };
 
-/**
- * Exits the script if the host has joined a cluster since its facts were gathered. k3s writes the node password, and a server its
- * database, before the Node exists, so a Node observed before this check belongs to an earlier installation.
- * @param dataFolder set for a server that has a node password from a rejected join
- * @param joinsEtcd it would not use a state.db, which may be left from before its migration to etcd
- */
-export function notJoinedYet(dataFolder?: string, joinsEtcd = false): ShellScript {
-  return dataFolder === undefined
-    ? sh`[ ! -s /etc/rancher/node/password ] || exit ${changedMeanwhile}`
-    : sh`cd ${dataFolder}/server/db 2> /dev/null || exit 0
-set -- etcd/member/wal/*.wal
-if [ ! -e etcd/tombstone ] && { [ -e "$1" ] || ${joinsEtcd ? sh`false` : sh`[ -s state.db ]`}; }; then exit ${changedMeanwhile}; fi`;
-}
+/** Exits the script if the host has got a node password since its facts were gathered. */
+export const requireNoNodePassword: ShellScript = sh`[ ! -s /etc/rancher/node/password ] || exit ${changedMeanwhile}`;

@@ -1,10 +1,20 @@
+import { type Action, waitUntil } from '../../engine/action.ts';
 import { dangerSubject } from '../../engine/danger.ts';
+import { targetKeptChanging } from '../../engine/error-codes.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, refuse, unchanged } from '../../engine/step.ts';
-import { hasNodePassword, notJoinedYet } from '../facts/node-password.ts';
-import { hasOnlyCredentials, isBlank } from '../facts/server-data.ts';
+import { hasNodePassword, requireNoNodePassword } from '../facts/node-password.ts';
+import {
+  hasMemberData,
+  hasOnlyCredentials,
+  isBlank,
+  type ServerData,
+  serverData,
+  usableDatabase,
+} from '../facts/server-data.ts';
 import { observedNodeName } from '../node-view/node.ts';
 import { nodeStep } from '../node-view/node-step.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
 import { askNodes, askServerData } from '../node-view/queries.ts';
 import { answeringServer, withoutNode } from './cluster-nodes.ts';
 import { lacksMemberData } from './member-data.ts';
@@ -32,6 +42,8 @@ export const k3sStaleNodeStep = nodeStep({
   }),
   plan(observed, node, host) {
     const name = observedNodeName(node, observed.hostName);
+    if (observed.hasPassword && observed.data.state === 'unmounted')
+      return unchanged(`the disk with the database of ${name} is not mounted`);
     const isWiped = node.role === 'server' && !node.externalDatastore && isBlank(observed.data);
     // A start that was refused leaves a password.
     const isFresh = !observed.hasPassword || isWiped || lacksMemberData(node, observed.data);
@@ -54,20 +66,40 @@ export const k3sStaleNodeStep = nodeStep({
     if (foreign !== undefined) return foreign;
     return change(
       `${name} was reinstalled, and the cluster still has its old Node`,
-      [
-        {
-          kind: 'run',
-          what: `check that ${name} has not joined meanwhile`,
-          subject: dangerSubject('join-check', name),
-          checksFirst: true,
-          script: notJoinedYet(
-            observed.hasPassword ? node.settings.k3sServerLocation : undefined,
-            node.servers.length > 1,
-          ),
-        },
-        ...deleteNode(name, answer.server, known.object),
-      ],
+      [notJoinedYet(node, name, observed.hasPassword), ...deleteNode(name, answer.server, known.object)],
       { after: { nodes: withoutNode(observed.nodes, name) } },
     );
   },
 });
+
+/** Bounds the retries of a report that fails. */
+const reportDeadlineMs = 60_000;
+
+/**
+ * Makes the step plan again if the host has joined since its facts were gathered. k3s writes the node password, and a server its
+ * database, before the Node exists, so a Node observed before this check belongs to an earlier installation.
+ * @param hasPassword a rejected join has left one, so only the database shows a join
+ */
+function notJoinedYet(node: K3sNodeView, name: string, hasPassword: boolean): Action {
+  const what = `check that ${name} has not joined meanwhile`;
+  if (!hasPassword) {
+    const subject = dangerSubject('join-check', name);
+    return { kind: 'run', what, subject, checksFirst: true, script: requireNoNodePassword };
+  }
+  const obstacle = (now: ServerData): string | undefined => {
+    if (now.state === 'unmounted') return 'its disk is not mounted';
+    // A server that joins etcd does not use a state.db, which may be left from before its migration.
+    const hasJoined = node.servers.length > 1 ? hasMemberData(now) : usableDatabase(now) !== undefined;
+    return hasJoined ? 'it has a database' : undefined;
+  };
+  return waitUntil({
+    what: `${name} to report its data`,
+    does: what,
+    fact: serverData(node.settings),
+    holds: (now) => obstacle(now) ?? true,
+    hopeless: obstacle,
+    fault: (output, standard) =>
+      standard.code === 'WAIT_HOPELESS' ? targetKeptChanging({ what, output }) : standard,
+    deadlineMs: reportDeadlineMs,
+  });
+}

@@ -1,15 +1,10 @@
-import { existsSync, mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { changedMeanwhile, isPreparation, type Request, type Wait } from '../../../src/engine/action.ts';
+import { isPreparation, type Request, type Wait } from '../../../src/engine/action.ts';
 import { describeAction } from '../../../src/engine/actions/action-text.ts';
 import { dangersOf } from '../../../src/engine/approval/detect-dangers.ts';
 import { barePods } from '../../../src/k3s/facts/bare-pods.ts';
-import { notJoinedYet } from '../../../src/k3s/facts/node-password.ts';
 import { deleteNode, sameNode } from '../../../src/k3s/node/node-removal.ts';
 import { ApiFailure } from '../../../src/kubernetes/api-failure.ts';
-import { runIn } from '../../ansible/steps/here.ts';
 import { readFrom } from '../../kubernetes/api-with.ts';
 import { agentNode } from '../rules/seen-of.ts';
 
@@ -77,29 +72,6 @@ describe('deleting a Node', () => {
 
   it('by its name alone, in an answer without it, has no condition', () => {
     expect(sameNode('a1', { nodes: [] })).toEqual({ uid: undefined });
-  });
-});
-
-describe('a host that has joined since it was asked', () => {
-  const joined = (...files: string[]): number => {
-    const data = mkdtempSync(join(tmpdir(), 'data-'));
-    for (const file of files) {
-      mkdirSync(dirname(join(data, 'server/db', file)), { recursive: true });
-      writeFileSync(join(data, 'server/db', file), 'x');
-    }
-    expect(existsSync(data)).toBe(true);
-    return runIn('dash', notJoinedYet(data)).code;
-  };
-
-  it.each<[string[], number]>([
-    [[], 0],
-    [['snapshots'], 0],
-    [['etcd/member/wal/0.wal', 'etcd/tombstone'], 0],
-    [['etcd/member/wal/0.tmp'], 0],
-    [['etcd/member/wal/0.wal'], changedMeanwhile],
-    [['state.db'], changedMeanwhile],
-  ])('with %j in its database folder ends the script with %j', (files, code) => {
-    expect(joined(...files)).toBe(code);
   });
 });
 
