@@ -6,6 +6,7 @@ import { deleteWhileWalking, ownFileFunctions } from '../facts/own-files.ts';
 /**
  * Shell functions that move a server's data. Mount points, symlinks and unmanaged files stay in place. Each function exits the
  * script on failure.
+ * - `has_own KIND PATH` tests whether `delete_own` would delete a file.
  * - `delete_own KIND PATH`
  * - `copy_own KIND FROM TO` makes hard links where both are on one file system, unless `$real_copies` is set.
  * - `set_aside KIND FROM TO` deletes only after TO is complete. If TO exists, an interrupted run has made it, and what is in FROM
@@ -15,6 +16,11 @@ import { deleteWhileWalking, ownFileFunctions } from '../facts/own-files.ts';
 export const serverDataFunctions: ShellScript = sh`${ownFileFunctions}
 read_mounts; real_copies=
 server_kind() { kind_of server "$1"; }
+has_own() {
+  found_own=
+  on_own() { found_own=yes; }; on_directory() { :; }; on_emptied() { :; }
+  walk "$1" "$2"; [ -n "$found_own" ]
+}
 delete_own() {
   ${deleteWhileWalking}
   walk "$1" "$2"; [ -z "$failed" ] || exit 1
@@ -68,8 +74,9 @@ fi`;
 }
 
 /**
- * Leaves the server without a database and credentials, and deletes no database. The first time they move to `$aside`. What a failed
- * restore or a k3s has made since moves to a new directory `db-discarded-TIME`. Needs `serverDataFunctions` and `set -e`.
+ * Leaves the server without a database and credentials. The first time they move to `$aside`. What a failed restore or a k3s has made
+ * since moves to a new directory `db-discarded-TIME`. Every file of a database is kept, usable or not: k3s may have written it after the
+ * server was classified. Needs `serverDataFunctions` and `set -e`.
  */
 export function emptyServer(dataFolder: string): ShellScript {
   const move = sh`set_aside database "$server/db" "$aside"; mkdir -p "$aside"
@@ -84,7 +91,7 @@ elif [ -e "$aside/state.db" ] && ! exists "$aside/token"; then
   ${setAsideFromServer(dataFolder, sharedBootstrapFiles)}
 fi
 ${endMove(dataFolder)}
-if [ -n "$(ls -A "$server/db/etcd/member/wal" 2> /dev/null)" ] || [ -s "$server/db/state.db" ]; then
+if has_own database "$server/db"; then
   first=$aside number=$(date +%s)
   while exists "$server/db-discarded-$number"; do number=$((number + 1)); done
   aside=$server/db-discarded-$number
