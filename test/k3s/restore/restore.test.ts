@@ -11,7 +11,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { Wait } from '../../../src/engine/action.ts';
 import { dangersOf } from '../../../src/engine/approval/detect-dangers.ts';
@@ -212,19 +212,20 @@ describe('the database of another server', () => {
     expect(readFileSync(join(server, 'tls', 'server-ca.crt'), 'utf8')).toBe('old');
   });
 
-  it.each([k3sRestoreAsideStep, k3sRestoreBackStep])(
-    '$name deletes no database that has appeared since the move',
-    async (step) => {
-      const { server, run } = onDisk();
-      await run(k3sRestoreAsideStep, nothing);
-      mkdirSync(join(server, 'db/etcd/member/wal'), { recursive: true });
-      writeFileSync(join(server, 'db/etcd/member/wal/0.wal'), 'later writes');
-      await run(step, { ...moved, hasClusterFiles: true });
-      const discarded = readdirSync(server).find((name) => name.startsWith('db-discarded-')) ?? '';
-      expect(readFileSync(join(server, discarded, 'etcd/member/wal/0.wal'), 'utf8')).toBe('later writes');
-      expect(readdirSync(join(server, 'db'), { recursive: true })).not.toContain('etcd/member');
-    },
-  );
+  it.each(
+    [k3sRestoreAsideStep, k3sRestoreBackStep].flatMap((step) =>
+      ['etcd/member/wal/0.wal', 'etcd/member/snap/db', 'state.db-wal'].map((file) => ({ step, file })),
+    ),
+  )('$step.name deletes no $file that has appeared since the move', async ({ step, file }) => {
+    const { server, run } = onDisk();
+    await run(k3sRestoreAsideStep, nothing);
+    mkdirSync(dirname(join(server, 'db', file)), { recursive: true });
+    writeFileSync(join(server, 'db', file), 'later writes');
+    await run(step, { ...moved, hasClusterFiles: true });
+    const discarded = readdirSync(server).find((name) => name.startsWith('db-discarded-')) ?? '';
+    expect(readFileSync(join(server, discarded, file), 'utf8')).toBe('later writes');
+    expect(readdirSync(join(server, 'db'), { recursive: true })).not.toContain('etcd/member');
+  });
 
   it('is not moved twice, so that a server that has joined the restored cluster keeps its data', async () => {
     expect((await aside(moved)).verdict).toBe('unchanged');
