@@ -7,7 +7,7 @@ import { readNamedFile } from '../../core/readable.ts';
 import { newSalt } from '../../core/secrets/keyed-digest.ts';
 import { writeWhole } from '../../engine/actions/save.ts';
 import { schemaProblem } from '../../k3s/facts/schema-problem.ts';
-import { inCurrentPlay } from '../../k3s/operation/earlier-task-names.ts';
+import { inCurrentPlay } from '../moved-tasks.ts';
 import {
   driftReportInvalid,
   driftReportOfOtherClusters,

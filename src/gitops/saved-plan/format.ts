@@ -9,7 +9,7 @@ import { jsonText } from '../../core/whole-number.ts';
 import { writeWhole } from '../../engine/actions/save.ts';
 import { eventSchemas, type StampedEvent } from '../../engine/event.ts';
 import { schemaProblem } from '../../k3s/facts/schema-problem.ts';
-import { inCurrentPlay } from '../../k3s/operation/earlier-task-names.ts';
+import { inCurrentPlay } from '../moved-tasks.ts';
 import { notASavedPlan, planDamaged, planOfOtherFormat, planTruncated } from './error-codes.ts';
 import { migrateEvents } from './format-1.ts';
 

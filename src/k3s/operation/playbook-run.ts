@@ -9,7 +9,6 @@ import { usageError } from '../../core/errors.ts';
 import type { TaskBecome } from '../../engine/play.ts';
 import { connectionsTo } from './connect.ts';
 import { type OperationContext, warn } from './context.ts';
-import { earlierTaskNames } from './earlier-task-names.ts';
 import { tagsUnknown } from './error-codes.ts';
 import type { InventoryOptions, LoadedCluster } from './loaded-cluster.ts';
 import type { ApprovalOptions, PreparedRun } from './run.ts';
@@ -93,7 +92,7 @@ export async function preparePlaybook(
       // The bundled playbooks name both groups, and a cluster may have no agent.
       if (!isForCluster || warning.code !== 'HOSTS_UNKNOWN') warn(context, warning);
     },
-    startAt: (isForCluster ? earlierTaskNames.get(startAt ?? '') : undefined) ?? startAt,
+    startAt,
     become: options.become ?? (defaults?.become ? { enabled: true } : undefined),
     forceHandlers: options.forceHandlers || defaults?.forceHandlers || undefined,
     anyErrorsFatal: defaults?.anyErrorsFatal,

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { inCurrentPlay } from '../../../src/k3s/operation/earlier-task-names.ts';
-import { bundledTasks } from './bundled-tasks.ts';
+import { inCurrentPlay } from '../../src/gitops/moved-tasks.ts';
+import { bundledTasks } from '../k3s/operation/bundled-tasks.ts';
 
 const tasks = await bundledTasks('site');
 
