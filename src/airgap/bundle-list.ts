@@ -18,8 +18,7 @@ export function listOf(files: readonly BundleFile[], origin: string, madeAt: Dat
   const versions = [...named].map(mustParseVersion).sort(compareVersions);
   const architectures = new Set(files.flatMap(({ arch }) => (arch === undefined ? [] : [arch as K3sArch])));
   return {
-    // Earlier versions of fleet read only format 1.
-    format: files.some(({ kind }) => kind === 'fleet') ? 2 : 1,
+    format: 2,
     madeAt: madeAt.toISOString(),
     origin,
     versions: versions.map(({ text }) => text),

@@ -33,12 +33,11 @@ function published(name: string, content: string): string {
 describe('a bundle of format 1', () => {
   const old = join(import.meta.dirname, 'bundle-format-1');
 
-  it('opens, and keeps its format until fleet itself is in it', async () => {
+  it('opens, and the next pull makes it format 2', async () => {
     cpSync(old, fresh.folder, { recursive: true });
     expect((await verifyFolder(fresh.folder)).isRight).toBe(true);
     expect(await bundleOf(fresh.folder)).toMatchObject({ format: 1, versions: ['v1.33.4+k3s1'] });
-    expect(await pull()).toMatchObject({ format: 1, versions: ['v1.33.4+k3s1'] });
-    expect(await pull(published('fleet-linux-x64', 'program'))).toMatchObject({ format: 2 });
+    expect(await pull()).toMatchObject({ format: 2, versions: ['v1.33.4+k3s1'] });
     expect((await verifyFolder(fresh.folder)).isRight).toBe(true);
   });
 });

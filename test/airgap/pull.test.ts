@@ -292,7 +292,7 @@ describe('verify', () => {
     expect(await verifyFolder(folder, mine.pub)).toMatchObject({ signature: 'right', isRight: true });
     expect(await verifyFolder(folder, other.pub)).toMatchObject({ signature: 'wrong', isRight: false });
     const list = join(folder, 'bundle.json');
-    writeFileSync(list, readFileSync(list, 'utf8').replace('"format": 1', '"format":  1'));
+    writeFileSync(list, readFileSync(list, 'utf8').replace('"format": 2', '"format":  2'));
     expect(await verifyFolder(folder, mine.pub)).toMatchObject({ signature: 'wrong', isRight: false });
     await pull();
     expect(await verifyFolder(folder, mine.pub)).toMatchObject({ signature: 'missing', isRight: false });

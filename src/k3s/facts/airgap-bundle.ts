@@ -74,7 +74,7 @@ const bundleFile = Type.Object(
 const bundleSchema = Type.Object(
   {
     format: Type.Union([Type.Literal(1), Type.Literal(2)], {
-      description: 'The format of this list: 2 if it has a `fleet`, which format 1 does not know.',
+      description: 'The format of this list. fleet writes 2. Format 1 has no files of the kind `fleet`.',
     }),
     madeAt: Type.String({ description: 'UTC, in ISO 8601 format.' }),
     origin: Type.String({ description: 'The source of the releases.' }),
