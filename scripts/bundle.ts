@@ -1,4 +1,4 @@
-import { chmodSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, readFileSync, rmSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { type BuildOptions, build, type Plugin } from 'esbuild';
@@ -140,8 +140,6 @@ export async function bundle(dist: string): Promise<{ readonly files: number; re
     plugins: [...plugins, chunkLayers(root, imports)],
   });
   chmodSync(join(dist, 'fleet.js'), 0o755);
-  // The path of the command until it became an ES module. Scripts that run the unpacked package without npm name it.
-  writeFileSync(join(dist, 'fleet.cjs'), "import('./fleet.js');\n");
   const packages = packagesOf([...bundledFiles(metafile), ...(await pageScriptFiles())], root);
   writeDocuments(dist, documentsOf(packages, readFileSync(join(root, 'LICENSE'), 'utf8')));
   const outputs = Object.values(metafile.outputs);

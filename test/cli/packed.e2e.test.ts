@@ -118,11 +118,6 @@ describe('the packed file', () => {
     const answer = await npm(newFolder('npx'), 'exec', '--yes', ...fromNothing, '--', path, '--version');
     expect(answer).toBe(`${version}\n`);
   });
-
-  test('has its command at the earlier path too', () => {
-    const path = join(project, 'node_modules/fleet-k3s/dist/fleet.cjs');
-    expect(run(process.execPath, path, '--version')).toEqual(itsVersion);
-  });
 });
 
 describe('a git URL', variant, () => {

@@ -1,8 +1,6 @@
 import { holdsFloats, noteFloat, WholeFloat } from '../../core/whole-float.ts';
 import { setOwn, toPlainNumber } from './value.ts';
 
-export { isFloatAt } from '../../core/whole-float.ts';
-
 /** Puts the result of a template into a list or dict of plain data. */
 export function setPlain(
   container: unknown[] | Record<string, unknown>,

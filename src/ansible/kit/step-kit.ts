@@ -21,7 +21,7 @@ import {
 } from '../steps/arguments.ts';
 
 export type { Action } from '../../engine/action.ts';
-export type { ControlFact, Fact, Queries as Questions } from '../../engine/fact.ts';
+export type { ControlFact, Fact, Queries } from '../../engine/fact.ts';
 export type { AnyStep, Change, Diff, HostView, Plan, Refuse, Step, Unchanged } from '../../engine/step.ts';
 export type { Answer } from '../../ssh/connection.ts';
 

@@ -6,15 +6,13 @@ import { nearest } from '../../core/nearest.ts';
 import { jsonOf, Secret, withSecretsAs } from '../../core/secrets/secret.ts';
 import { isSecretName } from '../../core/secrets/secret-places.ts';
 import { truthOf } from '../../core/truth.ts';
-import { withFloats } from '../../core/whole-float.ts';
+import { isFloatAt, WholeFloat, withFloats } from '../../core/whole-float.ts';
 import { commaParts } from '../../core/words.ts';
 import type { AnyStep } from '../../engine/step.ts';
 import { type FreeForm, parseFreeForm } from '../jinja/free-form.ts';
 import { dumpJson } from '../jinja/json.ts';
 import { toText } from '../jinja/python-text.ts';
 import { hasTemplate } from '../jinja/template-text.ts';
-import { WholeFloat } from '../jinja/value.ts';
-import { isFloatAt } from '../jinja/written-floats.ts';
 import { type ArgumentSchema, type UnsupportedArguments, unsupportedArguments } from './arguments.ts';
 import {
   argumentGivenTwice,
