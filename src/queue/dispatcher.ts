@@ -230,10 +230,7 @@ export class Dispatcher {
       .filter(([queue]) => this.roster.staffOf(queue) !== undefined)
       .map(([, pool]) => ({
         ...pool,
-        source:
-          pool.source === undefined || sourcesMatch(pool.source, source)
-            ? undefined
-            : sourceText(pool.source),
+        source: sourcesMatch(pool.source, source) ? undefined : sourceText(pool.source),
       }));
     const { timeoutMs } = this.options;
     return new FleetError(

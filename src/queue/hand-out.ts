@@ -100,7 +100,7 @@ class QueuedWorkers implements Workers {
   async start(): Promise<void> {
     await Promise.race([this.#roster.refresh(), this.lost]);
     if (this.#roster.error !== undefined) throw this.#roster.error;
-    const ofWorkers = [...this.#roster.pools.values()].flatMap(({ source }) => source ?? []);
+    const ofWorkers = [...this.#roster.pools.values()].map(({ source }) => source);
     this.#roster.source = chooseSource(this.options.commit.sources, ofWorkers);
   }
 
@@ -153,7 +153,8 @@ class QueuedWorkers implements Workers {
       await applySignals();
       const removed = { removeOnComplete: true, removeOnFail: true };
       const queues = new Set(jobs.flatMap(({ routes }) => routes.map(({ queue }) => queue)));
-      for (const name of [...queues].map((queue) => wavesQueueOf(this.#roster.pools.get(queue)?.source)))
+      const sources = [...queues].flatMap((queue) => this.#roster.pools.get(queue)?.source ?? []);
+      for (const name of sources.map(wavesQueueOf))
         kept(wavesQueues, name, () => openQueue(this.redis, name));
       for (const waves of wavesQueues.values())
         await waves.add(head.owner, {}, { ...removed, jobId: wave.id, delay: COMMAND_ALIVE_MS });

@@ -17,8 +17,7 @@ const poolSchema = Type.Object({
   /** From the root of the repository. */
   inventories: names,
   operations: names,
-  /** The workers of an earlier fleet have none. */
-  source: Type.Optional(sourceSchema),
+  source: sourceSchema,
 });
 
 const presenceSchema = Type.Object({
@@ -44,8 +43,8 @@ export function queueOf(pool: Pool): string {
 }
 
 /** The queue whose jobs let a worker of this source finish a wave. */
-export function wavesQueueOf(source: Source | undefined): string {
-  return source === undefined ? 'waves' : `waves-${digestOf(source)}`;
+export function wavesQueueOf(source: Source): string {
+  return `waves-${digestOf(source)}`;
 }
 
 function digestOf(value: Pool | Source): string {

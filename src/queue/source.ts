@@ -19,7 +19,7 @@ export const sourceSchema = Type.Object({
 /** The repository and branch of a worker, or of the workers that a command needs. */
 export type Source = Static<typeof sourceSchema>;
 
-/** Pools and waves of an earlier fleet have no source, and match all. */
+/** An unknown source matches all: a command then waits for a wave or a worker that may be changing its clusters. */
 export function sourcesMatch(one: Source | undefined, other: Source | undefined): boolean {
   if (one === undefined || other === undefined) return true;
   const overlap = (a: readonly string[], b: readonly string[]): boolean =>

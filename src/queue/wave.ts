@@ -16,7 +16,7 @@ export interface WaveHead {
   /** For users: `fleet up of ann@laptop`. */
   readonly owner: string;
   readonly clusters: readonly string[];
-  /** The waves of an earlier fleet have none. */
+  /** A wave that an earlier build has stored has none. */
   readonly source?: Source;
 }
 

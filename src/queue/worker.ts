@@ -93,16 +93,14 @@ class QueueWorker {
     jobs.on('lockRenewalFailed', (ids) => {
       for (const { id = '', stop } of this.#running) if (ids.includes(id)) stop.abort();
     });
-    // The waves of an earlier fleet have no source.
-    const sources = pool.operations.some(changesClusters) ? new Set([pool.source, undefined]) : [];
-    const waves = [...sources].map(
-      (source) =>
-        new Worker(wavesQueueOf(source), (job, token) => this.#finishWave(job, token), {
+    const workers: Worker[] = [jobs];
+    if (pool.operations.some(changesClusters))
+      workers.push(
+        new Worker(wavesQueueOf(pool.source), (job, token) => this.#finishWave(job, token), {
           ...shared,
           concurrency: 10,
         }),
-    );
-    const workers: Worker[] = [jobs, ...waves];
+      );
     for (const worker of workers) worker.on('error', this.#onError);
     const timer = setInterval(() => void this.#beat(), BEAT_MS);
     note(

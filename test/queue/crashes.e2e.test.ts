@@ -393,19 +393,3 @@ test.concurrent(
     expect([crew.started, staging.started]).toEqual(['abcde', 'abcde']);
   },
 );
-
-test.concurrent('an updated worker finishes the jobs that were left in the queue of an earlier fleet', async () => {
-  await using all = await setUp();
-  const { lab, crew, upgrade } = all;
-  const earlier = await crew.add('all', 10, { env: { EARLIER_FLEET: '1' } });
-  const command = upgrade();
-  await crew.untilRunning('a', 'b');
-  command.kill('SIGKILL');
-  earlier.kill('SIGTERM');
-  await crew.untilAborted('a', 'b');
-  await crew.end('interrupted', 'a', 'b');
-  await crew.add();
-  await crew.end('changed', ...'abcd');
-  await untilWavesEnd(lab);
-  expect(crew.started).toBe('aabbcd');
-});

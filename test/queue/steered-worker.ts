@@ -54,7 +54,8 @@ const steered: PerformJob = async ({ cluster }, { signal, emit }) => {
     : failureOf(new FleetError({ code: end as ErrorCode, message: 'as ordered' }));
 };
 
-const [source] = process.env.EARLIER_FLEET ? [] : await sourcesOfHead(process.cwd());
+const [source] = await sourcesOfHead(process.cwd());
+if (source === undefined) throw new Error('the worker needs a git clone');
 const stop = new AbortController();
 process.on('SIGTERM', () => stop.abort());
 process.on('message', ({ cluster, end }: Order) => waiting.get(cluster)?.resolve(end));
