@@ -6,7 +6,7 @@ export type Inventory = Readonly<Record<string, unknown>>;
 
 /** A cluster from `loadCluster`. It holds no connection, and need not be closed. */
 export interface Cluster {
-  /** Its `cluster_context`. */
+  /** The name that fleet displays, and that `clusterName` must equal. */
   readonly name: string;
   readonly servers: readonly string[];
   readonly agents: readonly string[];

@@ -1,8 +1,6 @@
 import { FleetError, usageError } from '../core/errors.ts';
 import { Redactor, Secret } from '../core/secrets/secret.ts';
 import type { HistoryEntry as ReportedEntry } from '../k3s/history/history.ts';
-import { firstNodeOf } from '../k3s/inventory/cluster.ts';
-import { settingsOf } from '../k3s/inventory/settings.ts';
 import { loadCluster as load } from '../k3s/load/load-cluster.ts';
 import { type OperationContext, unlessAborted, warn } from '../k3s/operation/context.ts';
 import { type LoadedCluster, toleratedByExisting } from '../k3s/operation/loaded-cluster.ts';
@@ -81,7 +79,7 @@ export async function loadCluster(
     );
     const found = loaded.cluster();
     const cluster = Object.freeze({
-      name: settingsOf(firstNodeOf(found)).clusterContext,
+      name: await loaded.shownName(),
       servers: found.servers.map(({ name }) => name),
       agents: found.agents.map(({ name }) => name),
     });

@@ -37,12 +37,12 @@ test.each(['up', 'up --yes', 'up --yes --all', 'upgrade --yes', 'snapshot save',
   },
 );
 
-test.each(['reset --confirm k3s-ansible', 'stop --yes --cluster k3s-ansible'])(
-  'fleet %s warns with the name of the cluster',
-  (command) => {
-    expect(refused(command.split(' ')).match(/^warning\[OLD_CLUSTER_NAME\].*"arm"/gm)).toHaveLength(1);
-  },
-);
+test.each([
+  ['reset --confirm k3s-ansible', /^error\[WRONG_CLUSTER\].*"arm"/gm],
+  ['stop --yes --cluster k3s-ansible', /^warning\[OLD_CLUSTER_NAME\].*"arm"/gm],
+])('fleet %s shows the name of the cluster', (command, line) => {
+  expect(refused(command.split(' ')).match(line)).toHaveLength(1);
+});
 
 // Runs on this very machine, whose lock only root can take.
 describe.skipIf(process.getuid?.() !== 0)('a playbook that fails', () => {

@@ -69,6 +69,16 @@ describe('loadCluster', () => {
     expect((await loadCluster(inventory(), { extraVars: { cluster_context: 'extra' } })).name).toBe('extra');
   });
 
+  it('gives the name that confirms a reset, not the cluster_context that many clusters share', async () => {
+    writeFileSync('shop.json', JSON.stringify(inventory({ cluster_context: 'k3s-ansible' })));
+    const cluster = await loadCluster('shop.json');
+    expect(cluster.name).toBe('shop');
+    const codeWith = async (clusterName: string): Promise<string> =>
+      (await errorOf(reset(cluster, { confirm, clusterName }))).code;
+    expect(await codeWith('k3s-ansible')).toBe('WRONG_CLUSTER');
+    expect(await codeWith(cluster.name)).toBe('HOST_UNREACHABLE');
+  });
+
   const circle: Record<string, unknown> = {};
   circle.vars = circle;
   it.each<[unknown, string, string]>([

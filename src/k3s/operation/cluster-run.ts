@@ -28,8 +28,6 @@ import { type ApprovalOptions, confirmAndApply, type RunOutcome, succeeded } fro
 /** A run of a bundled playbook on one cluster. */
 export interface ClusterRun extends PlaybookRun {
   readonly clusterName: string;
-  /** The value of `cluster_context`, which `--confirm` accepts too. */
-  readonly clusterContext: string;
   readonly shownName: LoadedCluster['shownName'];
   /** The key of its digests: the token, or empty if the inventory has none. */
   readonly digestKey: string;
@@ -87,7 +85,6 @@ export async function prepareClusterRun(
     plays: run.plays.map((play) => ({ ...play, explain })),
     cluster: name,
     clusterName: name,
-    clusterContext: settings.clusterContext,
     shownName: loaded.shownName,
     digestKey: settings.token?.reveal() ?? '',
     serverToken: () => {

@@ -47,7 +47,7 @@ export const wrongCluster = declareError('WRONG_CLUSTER', {
 
 export const oldClusterName = declareError('OLD_CLUSTER_NAME', {
   explanation:
-    'A cluster was named by k3s-ansible, the default of cluster_context, or by the kubeconfig context of another cluster, although it has a unique name. Scripts may rely on that, so it is only a warning.',
+    '`--cluster k3s-ansible` has selected a cluster that has a unique name. `k3s-ansible` is the default of cluster_context, so it can fit several clusters.',
   message: ({ clusterName, given }: { clusterName: string; given: string }) =>
     `the cluster is called ${JSON.stringify(clusterName)}; ${JSON.stringify(given)} is accepted too, but may fit other clusters as well`,
   fix: ({ clusterName, given }) => `Write ${clusterName} instead of ${given}.`,

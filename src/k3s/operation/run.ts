@@ -22,7 +22,6 @@ import {
   clusterNameNeeded,
   journalIncomplete,
   nobodyToConfirm,
-  oldClusterName,
   planDeletesData,
   wrongCluster,
 } from './error-codes.ts';
@@ -81,9 +80,6 @@ export function applyRun(
 
 interface NamedRun extends PreparedRun {
   readonly shownName: () => Promise<string>;
-  /** This name and the next are accepted with a warning, because scripts pass them. */
-  readonly clusterName?: string;
-  readonly clusterContext?: string;
 }
 
 /**
@@ -97,7 +93,7 @@ export async function confirmAndApply(
   context: OperationContext,
 ): Promise<RunOutcome> {
   if (options.dryRun) return planRun(prepared, context);
-  const run = await withGivenName(prepared, options, context);
+  const run = await withGivenName(prepared, options);
   if (options.approved) return applyRun(run, options, context);
   const { confirm } = context;
   if (confirm === undefined) throw usageError(nobodyToConfirm({ command: run.command }));
@@ -143,15 +139,10 @@ function dataDeletedIn(plan: readonly StampedEvent[]): readonly string[] {
 async function withGivenName(
   prepared: NamedRun,
   { clusterName: given }: Pick<ApprovalOptions, 'clusterName'>,
-  context: OperationContext,
 ): Promise<NamedRun> {
   if (given === undefined) return prepared;
   const clusterName = await prepared.shownName();
-  if (given !== clusterName) {
-    if (given !== prepared.clusterName && given !== prepared.clusterContext)
-      throw usageError(wrongCluster({ clusterName, answer: given }));
-    warn(context, oldClusterName({ clusterName, given }));
-  }
+  if (given !== clusterName) throw usageError(wrongCluster({ clusterName, answer: given }));
   return { mayDeleteData: true, ...prepared };
 }
 
@@ -163,7 +154,7 @@ export async function verifyAndApply(
   context: OperationContext,
 ): Promise<RunOutcome> {
   const { dryRun } = options;
-  const prepared = await withGivenName(unnamed, options, context);
+  const prepared = await withGivenName(unnamed, options);
   return withRun(prepared, context, async (run) => {
     if (!dryRun) prepared.recorder?.expectApply();
     const planned = await run.plan();
@@ -196,7 +187,7 @@ function applyIfConfirmed(
     throwRefusal(prepared);
     const answer = await unlessAborted(context.signal, () => ask({ plan, hasFailedHosts }));
     if (answer === false) return { ...planned, status: 'declined' };
-    const confirmed = await withGivenName(prepared, answer === true ? {} : { clusterName: answer }, context);
+    const confirmed = await withGivenName(prepared, answer === true ? {} : { clusterName: answer });
     return run.apply(new Approval(plan), confirmed.mayDeleteData);
   });
 }
