@@ -3,8 +3,10 @@ import { FleetError, type Place, type Problem, usageError } from '../../core/err
 import { portablePath } from '../../core/local-system.ts';
 import type { Variables } from '../../engine/fleet.ts';
 import type { Condition, Entry, Handler, PlayRole, RoleUse, RoleVariables } from '../../engine/play.ts';
+import type { AnyStep } from '../../engine/step.ts';
 import { mergedRoleVariables } from '../../engine/tasks/play-roles.ts';
 import type { SearchPaths } from '../config/search-paths.ts';
+import { realPath } from '../inventory/control-machine.ts';
 import { searchFolders } from '../inventory/search-path.ts';
 import { isBundledFolder } from './bundled.ts';
 import { fileMissing, fileNotCreatedYet, nestedTooDeep } from './error-codes.ts';
@@ -52,7 +54,8 @@ export interface Inherited {
   readonly defaults: Readonly<Record<string, unknown>>;
   /** Mappings, or templates of mappings; later ones override earlier ones. */
   readonly environment: readonly (string | Readonly<Record<string, unknown>>)[];
-  readonly moduleDefaults: Readonly<Record<string, Readonly<Record<string, unknown>>>>;
+  /** By step, because a custom step can have the name of a built-in one. */
+  readonly moduleDefaults: ReadonlyMap<AnyStep, Readonly<Record<string, unknown>>>;
   /** The collections in which roles with a short name are searched. */
   readonly collections: readonly string[];
 }
@@ -67,7 +70,7 @@ export const nothingInherited: Inherited = {
   roleVars: {},
   defaults: {},
   environment: [],
-  moduleDefaults: {},
+  moduleDefaults: new Map(),
   collections: [],
 };
 
@@ -208,6 +211,13 @@ export interface Context {
   readonly handlers: boolean;
   /** Whether this pass only checks for errors before the run; a recursive include then ends without an error. */
   readonly isPrecheck: boolean;
+}
+
+/** The steps of the file that is being compiled. Fleet's own files never get a custom step, whoever imports them. */
+export function stepsIn({ compilation: { steps }, file }: Context): StepLibrary {
+  if (steps.builtIn === undefined) return steps;
+  // With pnpm or `npm link`, the package in node_modules is a symlink.
+  return [dirname(file), dirname(realPath(file))].some(isBundledFolder) ? steps.builtIn : steps;
 }
 
 /** Each level takes about 20 frames of the call stack. */

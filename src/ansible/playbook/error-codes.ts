@@ -807,7 +807,7 @@ export const stepsNotExported = stepFileNotLoaded.variant({
 export const stepNameTaken = stepFileNotLoaded.variant({
   message: ({ name }: { name: string }) => `there is already a step called ${name}`,
   fix: 'Give yours another name.',
-  example: { name: 'copy' },
+  example: { name: 'include_tasks' },
 });
 
 export const stepsNotList = stepFileNotLoaded.variant({

@@ -10,6 +10,7 @@ import {
   refuse,
   report,
   type Settings,
+  stepsIn,
   warn,
   withInherited,
 } from './context.ts';
@@ -234,16 +235,16 @@ function mergeDefaults(
   node: Located | undefined,
 ): Inherited['moduleDefaults'] {
   if (node === undefined) return above;
-  const merged = { ...above };
+  const merged = new Map(above);
   for (const part of node.items ?? [node]) {
     for (const { key, keyPlace, node: value } of part.entries ?? []) {
       const own = (value.entries === undefined ? {} : value.value) as Readonly<Record<string, unknown>>;
-      const name = findStep(context.compilation.steps, key)?.name;
-      if (name === undefined) {
+      const step = findStep(stepsIn(context), key);
+      if (step === undefined) {
         warn(context, { ...moduleDefaultsIgnored({ key }), where: keyPlace });
         continue;
       }
-      merged[name] = { ...(Object.hasOwn(merged, name) ? merged[name] : {}), ...own };
+      merged.set(step, { ...merged.get(step), ...own });
     }
   }
   return merged;

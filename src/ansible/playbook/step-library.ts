@@ -7,13 +7,17 @@ export interface StepLibrary {
   readonly stepNamed: (name: string) => AnyStep | undefined;
   /** For suggestions and for the schema. */
   readonly allSteps: readonly AnyStep[];
+  /** The library without the custom steps, if it has any. */
+  readonly builtIn?: StepLibrary;
 }
 
 /** A library with the steps that exist only in playbooks. */
 export function withPlaybookSteps(library: StepLibrary, options: ReadYamlOptions = {}): StepLibrary {
-  if (library.stepNamed('include_vars') !== undefined) return library;
-  const includeVars = includeVarsStep(options);
+  const builtIn = library.builtIn && withPlaybookSteps(library.builtIn, options);
+  if (library.stepNamed('include_vars') !== undefined) return { ...library, builtIn };
+  const includeVars = builtIn?.stepNamed('include_vars') ?? includeVarsStep(options);
   return {
+    builtIn,
     stepNamed: (name) => (name === includeVars.name ? includeVars : library.stepNamed(name)),
     allSteps: [...library.allSteps, includeVars],
   };
@@ -30,5 +34,6 @@ export function shortStepName(name: string): string {
 
 /** The step with this name, short or with its collection. */
 export function findStep(library: StepLibrary, name: string): AnyStep | undefined {
-  return library.stepNamed(name) ?? library.stepNamed(shortStepName(name));
+  const short = shortStepName(name);
+  return library.stepNamed(name) ?? library.builtIn?.stepNamed(short) ?? library.stepNamed(short);
 }

@@ -7,7 +7,7 @@ import { type AnyStep, defineStep, refuse } from '../../engine/step.ts';
 import { isBalanced, parseFreeForm } from '../jinja/free-form.ts';
 import { hasTemplate } from '../jinja/template-text.ts';
 import { readFreeForm } from '../steps/read-arguments.ts';
-import { type Context, report } from './context.ts';
+import { type Context, report, stepsIn } from './context.ts';
 import {
   actionWithoutStep,
   argumentNotIndented,
@@ -72,7 +72,7 @@ export interface FoundStep {
 
 /** Finds the one step of a task. Returns `undefined` after reporting an error. */
 export function stepOf(context: Context, node: Located): FoundStep | undefined {
-  const { steps } = context.compilation;
+  const steps = stepsIn(context);
   const found: { entry: LocatedEntry; name: string }[] = [];
   const unknown: LocatedEntry[] = [];
   for (const entry of node.entries ?? []) {
@@ -105,8 +105,8 @@ export function isLoopForm(key: string): boolean {
 }
 
 /** Whether a key of a mapping names a step or a module, so that the mapping is a task. */
-export function namesStep({ compilation }: Context, key: string): boolean {
-  return (directiveNamed(key) ?? findStep(compilation.steps, key) ?? insteadOfModule(key)) !== undefined;
+export function namesStep(context: Context, key: string): boolean {
+  return (directiveNamed(key) ?? findStep(stepsIn(context), key) ?? insteadOfModule(key)) !== undefined;
 }
 
 function directiveNamed(name: string): Directive | undefined {
@@ -116,14 +116,11 @@ function directiveNamed(name: string): Directive | undefined {
 
 /** Whether the compiler handles a name. A library step with that name takes precedence. */
 function isDirective(context: Context, name: string): boolean {
-  return (
-    directiveNamed(name) !== undefined &&
-    context.compilation.steps.stepNamed(shortStepName(name)) === undefined
-  );
+  return directiveNamed(name) !== undefined && stepsIn(context).stepNamed(shortStepName(name)) === undefined;
 }
 
 function stepNames(context: Context): readonly string[] {
-  const steps = context.compilation.steps.allSteps;
+  const steps = stepsIn(context).allSteps;
   return [...steps.flatMap((step) => [step.name, ...(step.aliases ?? [])]), ...directives];
 }
 
@@ -195,7 +192,7 @@ function fromAction(context: Context, node: Located, entry: LocatedEntry): Found
   if (hasTemplate(name)) {
     return report(context, { ...stepNameTemplated(), where });
   }
-  if (directiveNamed(name) === undefined && findStep(context.compilation.steps, name) === undefined)
+  if (directiveNamed(name) === undefined && findStep(stepsIn(context), name) === undefined)
     reportMissingStep(context, name, where, []);
   const argument: Located = { value: rest, place: entry.node.place, entries: entry.node.entries };
   return resolved(context, node, name, entry, argument, local);
@@ -210,8 +207,7 @@ function resolved(
   local: boolean,
 ): FoundStep | undefined {
   const directive = isDirective(context, name) ? directiveNamed(name) : undefined;
-  const step =
-    directive === undefined ? (findStep(context.compilation.steps, name) ?? missingStep) : undefined;
+  const step = directive === undefined ? (findStep(stepsIn(context), name) ?? missingStep) : undefined;
   const refusal = step?.module?.refusal?.(context.scope);
   if (refusal !== undefined) throw usageError({ ...refusal, where: entry.keyPlace });
   const extra = entryOf(node, 'args')?.node;
@@ -274,9 +270,7 @@ function merged(
   step: AnyStep | undefined,
   entry: LocatedEntry,
 ): unknown {
-  const defaults = context.inherited.moduleDefaults;
-  const byDefault =
-    step !== undefined && Object.hasOwn(defaults, step.name) ? defaults[step.name] : undefined;
+  const byDefault = step && context.inherited.moduleDefaults.get(step);
   if (typeof own === 'string' || typeof extra?.value === 'string') {
     const empty = typeof own === 'object' && own !== null && Object.keys(own).length === 0;
     if (typeof own === 'string' && extra === undefined) return own;

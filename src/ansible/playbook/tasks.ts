@@ -232,7 +232,8 @@ export function implicitFlush(context: Context): Task {
 
 /** The step `setup` for `gather_facts: true`, which only `--skip-tags` can leave out. */
 export function gatheringTask(context: Context, factPath: string | undefined): Task | undefined {
-  const step = findStep(context.compilation.steps, 'setup');
+  // Other steps rely on its facts, so no custom step replaces it here.
+  const step = findStep(context.compilation.steps, 'ansible.builtin.setup');
   const inherited = { tags: ['always', ...context.inherited.tags] };
   return (
     step &&

@@ -49,23 +49,26 @@ export interface CustomStep {
   readonly where: Place;
 }
 
-/** The library with custom steps added. @throws FleetErrors for a name that exists already */
+/**
+ * The library with custom steps, which take precedence over its steps.
+ * @throws FleetErrors for the name of a directive or of another custom step
+ */
 export function withCustomSteps(library: StepLibrary, own: readonly CustomStep[]): StepLibrary {
   if (own.length === 0) return library;
   const byName = new Map<string, AnyStep>();
   const errors: FleetError[] = [];
   for (const { step, where } of own) {
     for (const name of [step.name, ...(step.aliases ?? [])]) {
-      const builtIn = library.stepNamed(name);
-      const isTaken = byName.has(name) || (builtIn !== undefined && builtIn.module?.isReplaceable !== true);
-      if (isTaken || (directives as readonly string[]).includes(name))
+      if (byName.has(name) || (directives as readonly string[]).includes(name))
         errors.push(usageError({ ...stepNameTaken({ name }), where }));
       byName.set(name, step);
     }
   }
   FleetErrors.throwIfAny(errors);
   return {
-    stepNamed: (name) => byName.get(name) ?? library.stepNamed(name),
+    builtIn: library,
+    // As in Ansible, `ansible.builtin.copy` stays the built-in step.
+    stepNamed: (name) => byName.get(name.replace(/^ansible\.legacy\./, '')) ?? library.stepNamed(name),
     allSteps: [...library.allSteps.filter(({ name }) => !byName.has(name)), ...own.map(({ step }) => step)],
   };
 }

@@ -41,7 +41,6 @@ interface Observed {
 
 export const alternativesStep = defineStep<typeof args, Observed>({
   name: 'alternatives',
-  module: { isReplaceable: true },
   summary: 'Registers or selects a program with update-alternatives.',
   args,
   examples: ['- alternatives: name=iptables path=/usr/sbin/iptables-legacy'],

@@ -43,7 +43,6 @@ interface Observed {
 /** Keyrings are edited as data, because hosts often lack gpg, and since Debian 13 also apt-key. */
 export const aptKeyStep = defineStep<typeof args, Observed>({
   name: 'apt_key',
-  module: { isReplaceable: true },
   summary: 'Adds a signing key to a keyring of apt, or removes it.',
   args: { ...args, dependencies: { keyserver: ['id'] } },
   examples: [

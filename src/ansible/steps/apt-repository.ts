@@ -76,7 +76,6 @@ interface Observed {
 
 export const aptRepositoryStep = defineStep<typeof args, Observed>({
   name: 'apt_repository',
-  module: { isReplaceable: true },
   summary: 'Adds a source to apt, or removes it.',
   args,
   examples: [

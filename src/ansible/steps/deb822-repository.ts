@@ -77,7 +77,6 @@ function pathsOf({ name }: Args): Readonly<Record<'dest' | 'asc' | 'gpg', string
 
 export const deb822RepositoryStep = defineStep<typeof args, Observed>({
   name: 'deb822_repository',
-  module: { isReplaceable: true },
   summary: 'Writes or removes a source of apt in the deb822 format, and downloads its key.',
   args,
   examples: [

@@ -55,7 +55,6 @@ function passwordDigestOf(question: string): Fact<string> {
 
 export const debconfStep = defineStep<typeof args, Observed>({
   name: 'debconf',
-  module: { isReplaceable: true },
   summary: 'Answers a question that a Debian package asks when it is installed or reconfigured.',
   args: { ...args, dependencies: { question: ['vtype', 'value'], vtype: ['question'], value: ['question'] } },
   examples: [

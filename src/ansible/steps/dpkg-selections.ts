@@ -22,7 +22,6 @@ function selectionOf(name: string): Fact<string | undefined> {
 
 export const dpkgSelectionsStep = defineStep({
   name: 'dpkg_selections',
-  module: { isReplaceable: true },
   summary: 'Sets the selection of a Debian package, for instance to hold its version.',
   args,
   examples: ['- dpkg_selections: name=open-iscsi selection=hold'],

@@ -45,7 +45,6 @@ interface Observed {
 
 export const filesystemStep = defineStep<typeof args, Observed>({
   name: 'filesystem',
-  module: { isReplaceable: true },
   summary: 'Makes a filesystem on an empty device.',
   args,
   examples: [`- filesystem: dev=/dev/disk/by-id/scsi-0HC_Volume_1 fstype=ext4 opts="-L longhorn"`],

@@ -19,7 +19,7 @@ const KEY_NOT_FOUND = 2;
 
 export const getentStep = defineStep({
   name: 'getent',
-  module: { result: { names: ({ database }) => [`getent_${database}`] }, isReplaceable: true },
+  module: { result: { names: ({ database }) => [`getent_${database}`] } },
   setsFacts: true,
   summary: 'Reads entries of a name service database into ansible_facts.getent_DATABASE.',
   args,

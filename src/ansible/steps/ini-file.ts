@@ -49,7 +49,6 @@ type IniArgs = Static<typeof args>;
 
 export const iniFileStep = defineStep({
   name: 'ini_file',
-  module: { isReplaceable: true },
   summary: 'Sets or removes an option or a section in an INI file.',
   args,
   examples: [

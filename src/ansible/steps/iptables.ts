@@ -50,7 +50,6 @@ interface Observed {
 
 export const iptablesStep = defineStep<typeof args, Observed>({
   name: 'iptables',
-  module: { isReplaceable: true },
   summary: 'Manages a rule, a chain or a policy in the running iptables.',
   args,
   examples: [

@@ -21,7 +21,6 @@ const args = argumentsOf(['name', 'path'], {
 
 export const knownHostsStep = defineStep({
   name: 'known_hosts',
-  module: { isReplaceable: true },
   summary: 'Adds or removes the SSH keys of a host in a known_hosts file.',
   args,
   examples: [

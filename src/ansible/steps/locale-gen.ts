@@ -45,7 +45,6 @@ function comparable(locale: string): string {
 
 export const localeGenStep = defineStep<typeof args, Observed>({
   name: 'locale_gen',
-  module: { isReplaceable: true },
   summary: 'Generates or removes locales with /etc/locale.gen and locale-gen.',
   args,
   examples: ['- locale_gen: name=en_US.UTF-8'],

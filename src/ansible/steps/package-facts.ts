@@ -26,7 +26,6 @@ const args = argumentsOf([], {
 
 export const packageFactsStep = defineStep({
   name: 'package_facts',
-  module: { isReplaceable: true },
   summary: 'Reads the installed packages into `ansible_facts.packages`.',
   args,
   examples: [

@@ -29,7 +29,6 @@ type Args = Static<typeof args>;
 
 export const pamLimitsStep = defineStep({
   name: 'pam_limits',
-  module: { isReplaceable: true },
   summary: 'Sets a resource limit for logins. Services take theirs from systemd instead.',
   args,
   examples: [`- pam_limits: domain=* limit_type=- limit_item=nofile value=1048576`],

@@ -72,7 +72,6 @@ const subcommands = {
 /** As in Ansible, pip runs every time, because only pip knows the dependencies. The list of packages serves check mode. */
 export const pipStep = defineStep<typeof args, Observed>({
   name: 'pip',
-  module: { isReplaceable: true },
   summary: 'Installs, upgrades or removes Python packages with the pip of the host.',
   args,
   examples: [

@@ -33,7 +33,6 @@ if command -v rpm >/dev/null; then echo rpm; rpm -q gpg-pubkey --qf '%{DESCRIPTI
 
 export const rpmKeyStep = defineStep<typeof args, Observed>({
   name: 'rpm_key',
-  module: { isReplaceable: true },
   summary: 'Imports a signing key into the database of rpm, or removes it.',
   args,
   examples: [

@@ -21,7 +21,6 @@ const args = argumentsOf(['ports', 'proto', 'setype'], {
 
 export const seportStep = defineStep({
   name: 'seport',
-  module: { isReplaceable: true },
   summary: 'Gives network ports an SELinux type, with semanage.',
   args,
   examples: [`- seport: ports=2222 proto=tcp setype=ssh_port_t`],

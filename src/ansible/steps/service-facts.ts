@@ -6,7 +6,6 @@ import { argumentsOf } from './arguments.ts';
 
 export const serviceFactsStep = defineStep({
   name: 'service_facts',
-  module: { isReplaceable: true },
   setsFacts: true,
   summary: 'Reads the services of systemd, OpenRC and SysV init into ansible_facts.services.',
   args: argumentsOf([], {}),

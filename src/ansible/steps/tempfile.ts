@@ -21,7 +21,6 @@ case $d in /*) ;; *) d=$PWD/$d ;; esac`;
 
 export const tempfileStep = defineStep({
   name: 'tempfile',
-  module: { isReplaceable: true },
   summary: 'Creates a temporary file or directory that only its owner can access, a new one in every run.',
   args,
   examples: [

@@ -61,7 +61,6 @@ function pathOf({ name, file = name, reposdir = '/etc/yum.repos.d' }: Args): str
 
 export const yumRepositoryStep = defineStep<typeof args, FileTarget>({
   name: 'yum_repository',
-  module: { isReplaceable: true },
   summary: 'Adds a repository to dnf or yum, or removes it.',
   args,
   examples: [

@@ -52,7 +52,6 @@ const directory = '/etc/zypp/repos.d';
 
 export const zypperRepositoryStep = defineStep<typeof args, Observed>({
   name: 'zypper_repository',
-  module: { isReplaceable: true },
   summary: 'Adds a repository to zypper, or removes it.',
   args,
   examples: [

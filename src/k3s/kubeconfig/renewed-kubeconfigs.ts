@@ -23,7 +23,6 @@ const isRenewed = 'k3s has renewed the admin certificate';
 
 export const k3sRenewedKubeconfigStep = nodeStep({
   name: 'k3s_renewed_kubeconfig',
-  module: { isReplaceable: true },
   nodeEffect: 'live',
   writesLocally: true,
   summary:
@@ -70,7 +69,6 @@ export const k3sRenewedKubeconfigStep = nodeStep({
 
 export const k3sRenewedUserKubectlStep = nodeStep({
   name: 'k3s_renewed_user_kubectl',
-  module: { isReplaceable: true },
   nodeEffect: 'live',
   summary:
     "If the login user's ~/.kube/config on a server has an older admin certificate than the server, its certificate and key are replaced. Nothing else in the file changes.",

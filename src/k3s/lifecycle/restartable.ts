@@ -9,7 +9,6 @@ import { snapshotFolderOf } from '../snapshots/snapshot-folder.ts';
 
 export const k3sRestartableStep = nodeStep({
   name: 'k3s_restartable',
-  module: { isReplaceable: true },
   summary:
     'A running etcd server has room for the copy of etcd that k3s makes at its next start. Changes nothing.',
   readsOnly: true,

@@ -61,7 +61,6 @@ const args = argumentsOf([], {
 
 export const k3sAgentTokenStep = k3sStep<typeof args, AdmissionFacts>({
   name: 'k3s_agent_token',
-  module: { isReplaceable: true },
   nodeEffect: 'live',
   k3s: { report: { partOf: 'installation' } },
   summary:

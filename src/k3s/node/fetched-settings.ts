@@ -37,7 +37,6 @@ interface Observed extends ServerFacts {
  */
 export const k3sFetchedSettingsStep = nodeStep<Observed>({
   name: 'k3s_fetched_settings',
-  module: { isReplaceable: true },
   nodeEffect: 'live',
   k3s: { rollout: { followsServers: true }, report: { partOf: 'installation' } },
   onlyFiles: true,

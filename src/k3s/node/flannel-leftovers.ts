@@ -27,7 +27,6 @@ interface Observed extends ConfigFiles {
  */
 export const k3sFlannelLeftoversStep = nodeStep<Observed>({
   name: 'k3s_flannel_leftovers',
-  module: { isReplaceable: true },
   nodeEffect: 'live',
   k3s: { report: { partOf: 'wave' } },
   summary:

@@ -16,7 +16,6 @@ import { unmanagedVariables } from './install-environment.ts';
 export const k3sOldDataStep = nodeStep({
   name: 'k3s_old_data',
   nodeEffect: 'live',
-  module: { isReplaceable: true },
   k3s: { prepares: true },
   onlyFiles: true,
   summary:

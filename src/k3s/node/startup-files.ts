@@ -31,7 +31,6 @@ const args = argumentsOf([], {
 
 export const k3sStartupFilesStep = k3sStep<typeof args, Observed>({
   name: 'k3s_startup_files',
-  module: { isReplaceable: true },
   nodeEffect: 'live',
   k3s: { report: { partOf: 'installation', isAlwaysPlanned: true }, isDocumented: true },
   onlyFiles: true,

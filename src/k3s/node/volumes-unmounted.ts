@@ -40,7 +40,6 @@ volume_users ${kind}`,
 /** The pods that serve a volume can run on any node, so all nodes take this step before one ends its other pods. */
 export const k3sVolumesUnmountedStep = k3sStep<typeof args, Observed>({
   name: 'k3s_volumes_unmounted',
-  module: { isReplaceable: true },
   nodeEffect: 'restart',
   summary:
     'No pod of the node has a volume of this kind. Otherwise k3s stops, these pods end gracefully, and the volumes are flushed and unmounted.',

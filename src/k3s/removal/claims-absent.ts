@@ -17,7 +17,6 @@ import { volumeNameOf } from './local-volumes.ts';
 export const k3sClaimsAbsentStep = nodeStep({
   name: 'k3s_claims_absent',
   nodeEffect: 'live',
-  module: { isReplaceable: true },
   summary:
     'The cluster has no claim and no PersistentVolume of the local volumes that fleet remove deletes with this host.',
   does: 'delete the claims of its local volumes',

@@ -77,7 +77,6 @@ export function saveFormerNode(former: FormerNode, server: string): Action {
 export const k3sFormerLabelsStep = nodeStep({
   name: 'k3s_former_labels',
   nodeEffect: 'live',
-  module: { isReplaceable: true },
   k3s: { report: { partOf: 'wave' } },
   summary: 'After a change of role, the new Node has the labels and taints of the former one.',
   does: 'restore the labels and taints of the former Node',

@@ -30,7 +30,6 @@ interface Observed {
 export const k3sRemovedAgentsStep = nodeStep<Observed>({
   name: 'k3s_removed_agents',
   nodeEffect: 'live',
-  module: { isReplaceable: true },
   summary:
     'A restored cluster has no Node or bootstrap token of an agent that fleet has removed, unless a reachable host of the inventory has that name again.',
   does: hostless('delete the restored Nodes and tokens of removed agents'),

@@ -46,7 +46,6 @@ export function recordedNode(node: K3sNodeView, records: Records): ChangedNode |
 /** The record of the rollout asks for the check, so that the next run makes it if this one is killed. */
 export const k3sNodeCheckStep = nodeStep<Observed>({
   name: 'k3s_node_check',
-  module: { isReplaceable: true },
   k3s: { rollout: { checksNode: true }, report: { partOf: 'wave' } },
   // Its pod is gone afterwards.
   readsOnly: true,

@@ -1,11 +1,18 @@
-import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { stepsUnderTest } from '../../../src/ansible/kit/step-harness.ts';
 import { stepKit } from '../../../src/ansible/kit/step-kit.ts';
-import { customSteps, withCustomSteps } from '../../../src/ansible/playbook/user-steps.ts';
+import { bundledPlaybook } from '../../../src/ansible/playbook/bundled.ts';
+import { compilePlaybook } from '../../../src/ansible/playbook/compile.ts';
+import { customSteps } from '../../../src/ansible/playbook/user-steps.ts';
 import { asFleetErrors } from '../../../src/core/errors.ts';
-import { allSteps, stepNamed } from '../../../src/k3s/all-steps/step-library.ts';
+import { Redactor } from '../../../src/core/secrets/secret.ts';
+import type { Task } from '../../../src/engine/play.ts';
+import { allEntries } from '../../../src/engine/tasks/entries.ts';
+import { projectSteps } from '../../../src/k3s/all-steps/project-steps.ts';
+import { allSteps } from '../../../src/k3s/all-steps/step-library.ts';
+import { readInventory } from '../../../src/k3s/load/read-inventory.ts';
 import { emptyFolder, fleet } from '../../cli/run-fleet.ts';
 // @ts-expect-error: a step file is JavaScript, with types in a comment.
 import { steps } from './own-steps/steps/motd.mjs';
@@ -35,22 +42,6 @@ describe('a step of a user', () => {
     expect(fleet(where, { cwd }).code).toBe(0);
     expect(readFileSync(join(cwd, 'motd'), 'utf8')).toBe('Managed by a.\n');
     expect(fleet([...where, '--check'], { cwd }).code).toBe(0);
-  });
-
-  test('replaces a built-in step that is newer than custom steps', () => {
-    const cwd = emptyFolder();
-    mkdirSync(join(cwd, 'steps'));
-    const source = readFileSync(join(example, 'steps', 'motd.mjs'), 'utf8');
-    writeFileSync(join(cwd, 'steps', 'pip.mjs'), source.replace(/name: '\w+'/, "name: 'pip'"));
-    writeFileSync(join(cwd, 'site.yml'), '- hosts: all\n  tasks:\n    - pip: {lines: a}\n');
-    const { err } = fleet(['play', 'site.yml', '-i', 'a,', '--list-steps'], { cwd });
-    expect(err).toContain('Write line instead of lines.');
-  });
-
-  test('may replace exactly the built-in steps that the manual lists', () => {
-    const page = readFileSync(join(import.meta.dirname, '../../../docs/custom-steps.md'), 'utf8');
-    const listed = /by using the same name:\n\n([^#]+)/.exec(page)?.[1]?.match(/\w+/g);
-    expect(allSteps.filter(({ module }) => module?.isReplaceable).map(({ name }) => name)).toEqual(listed);
   });
 
   test.each([
@@ -167,6 +158,62 @@ describe('a step of a user', () => {
   });
 });
 
+describe('a custom step with the name of a built-in step', () => {
+  /** The tasks of a playbook, beside which every built-in step has a custom namesake. */
+  async function tasksOf(playbook: string): Promise<readonly Task[]> {
+    const folder = emptyFolder();
+    mkdirSync(join(folder, 'steps'));
+    writeFileSync(
+      join(folder, 'steps', 'all.mjs'),
+      `export const steps = ({ args, optional, text }) => ${JSON.stringify(namesakes)}.map((name) =>
+  ({ name, summary: 'custom', args: args({ own: optional(text('Any.')) }), examples: ['x'], look: () => ({}), plan: () => ({}) }));
+`,
+    );
+    symlinkSync(dirname(bundledPlaybook('site')), join(folder, 'linked'));
+    writeFileSync(join(folder, 'site.yml'), playbook);
+    writeFileSync(join(folder, 'hosts'), '[server]\ns1 k3s_version=stable\n[agent]\na1\n');
+    const fleet = await readInventory({ sources: [join(folder, 'hosts')], redactor: new Redactor() });
+    const plays = await compilePlaybook(join(folder, 'site.yml'), {
+      fleet,
+      steps: await projectSteps(folder),
+    });
+    return plays.flatMap(({ tasks }) => allEntries(tasks)).filter((entry) => entry.kind === 'task');
+  }
+  const namesakes = [...allSteps.map(({ name }) => name), 'include_vars'].filter((name) => name !== 'meta');
+  const isCustom = ({ step }: Task): boolean => step.summary === 'custom';
+
+  test("wins in the user's playbook, except over ansible.builtin and the gathering of facts", async () => {
+    const tasks = await tasksOf(`- hosts: all
+  gather_facts: true
+  module_defaults: { copy: { own: default } }
+  tasks:
+    - { name: short, copy: }
+    - { name: legacy, ansible.legacy.copy: }
+    - { name: builtin, ansible.builtin.copy: { content: a, dest: /a } }
+    - { name: vars, ansible.builtin.include_vars: { dir: . } }
+    - { name: k3s, k3s_config: }
+`);
+    expect(
+      tasks.filter(({ isImplicit }) => !isImplicit).map((task) => [task.name, isCustom(task), task.args]),
+    ).toEqual([
+      ['Gather facts', false, {}],
+      ['short', true, { own: 'default' }],
+      ['legacy', true, { own: 'default' }],
+      ['builtin', false, { content: 'a', dest: '/a' }],
+      ['vars', false, { dir: '.' }],
+      ['k3s', true, {}],
+    ]);
+  });
+
+  test.each([bundledPlaybook('site'), 'linked/site.yml'])('is not used by the import of %s', async (path) => {
+    const tasks = await tasksOf(
+      `- import_playbook: ${path}\n- { hosts: all, tasks: [{ name: mine, k3s_config: }] }\n`,
+    );
+    expect(tasks.length).toBeGreaterThan(50);
+    expect(tasks.filter(isCustom).map(({ name }) => name)).toEqual(['mine']);
+  });
+});
+
 describe('a file of steps that is wrong is refused with its line:', () => {
   const good = "args: args({}), summary: 's', examples: ['- x:'], look: () => ({}), plan: () => ({})";
   const cases: readonly (readonly [string, string, string])[] = [
@@ -203,16 +250,13 @@ describe('a file of steps that is wrong is refused with its line:', () => {
     ).toContain(said);
   });
 
-  test('a name that already exists', async () => {
+  test.each([[['include_tasks']], [['x', 'x']]])('the names %j', async (names) => {
     const folder = emptyFolder();
     mkdirSync(join(folder, 'steps'));
     writeFileSync(
       join(folder, 'steps', 'x.mjs'),
-      `export const steps = ({ args }) => [{ name: 'copy', ${good} }];\n`,
+      `export const steps = ({ args }) => ${JSON.stringify(names)}.map((name) => ({ name, ${good} }));\n`,
     );
-    const own = await customSteps(folder, stepKit);
-    expect(() => withCustomSteps({ allSteps, stepNamed }, own)).toThrow(
-      'there is already a step called copy',
-    );
+    await expect(projectSteps(folder)).rejects.toThrow(`there is already a step called ${names[0]}`);
   });
 });

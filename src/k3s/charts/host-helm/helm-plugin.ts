@@ -29,7 +29,6 @@ const EXISTS = 'plugin already exists';
 /** `kubernetes.core.helm_plugin`. */
 export const helmPluginStep = defineStep<typeof args, Observed>({
   name: 'helm_plugin',
-  module: { isReplaceable: true },
   summary: "Installs, updates or uninstalls a plugin of the Helm of the task's user.",
   args,
   examples: [`- helm_plugin: plugin_path=https://github.com/databus23/helm-diff`],

@@ -30,7 +30,6 @@ interface Observed {
 /** `kubernetes.core.helm_repository`. */
 export const helmRepositoryStep = defineStep<typeof args, Observed>({
   name: 'helm_repository',
-  module: { isReplaceable: true },
   summary: "Adds a chart repository to the Helm of the task's user, or removes it.",
   args,
   examples: [`- helm_repository: name=longhorn url=https://charts.longhorn.io`],

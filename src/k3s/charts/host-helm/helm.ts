@@ -70,7 +70,6 @@ const DEFAULT_TIMEOUT_S = 300;
 /** `kubernetes.core.helm`, with the Helm of the host. */
 export const helmStep = defineStep<typeof args, Observed>({
   name: 'helm',
-  module: { isReplaceable: true },
   summary: 'Installs, upgrades or uninstalls a release with the Helm of the host.',
   args,
   examples: [
