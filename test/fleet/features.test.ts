@@ -13,7 +13,7 @@ test('each test file has a feature, and each path of a feature a file', () => {
 });
 
 test('each page of the manual belongs to a feature that has a test in .ci/run', () => {
-  const ofNoFeature = ['README', 'architecture', 'internals', 'pre-release-builds'];
+  const ofNoFeature = ['README', 'architecture', 'internals'];
   const tested = new Set(
     files.filter((file) => kindOf(file) !== 'real' && !hasOnlyVariants(file)).map(featureOf),
   );
