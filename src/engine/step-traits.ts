@@ -38,8 +38,6 @@ export interface ModuleTraits {
   readonly refusal?: (vars: Variables) => DeclaredProblem | undefined;
   /** It runs a command of the user, which a plan shows in full. */
   readonly runsCommand?: true;
-  /** It is newer than custom steps, so a user's step of the same name must keep working and takes its place. */
-  readonly isReplaceable?: true;
 }
 
 /** A run has applied the whole inventory only if it has a step for each of these. */
