@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { errorCodes } from '../../src/cli/error-catalogue.ts';
@@ -61,4 +62,12 @@ test.each([
   ['drift', 'fleet help drift'],
 ])('%s points to `%s`', (name, fix) => {
   expect(fleet(['explain', name])).toMatchObject({ code: 64, err: expect.stringContaining(fix) });
+});
+
+test('a variable has the type that the reference gives it', () => {
+  const [, type] =
+    /^\| `agent_batch` \| (.+?) \|/m.exec(readFileSync('docs/reference/variables.md', 'utf8')) ?? [];
+  expect(fleet(['explain', 'agent_batch']).out.replaceAll('`', '')).toContain(
+    `agent_batch (${type?.replaceAll('`', '')})`,
+  );
 });

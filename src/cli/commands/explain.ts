@@ -2,13 +2,18 @@ import { stringify } from 'yaml';
 import { type FleetError, usageError } from '../../core/errors.ts';
 import { nearest } from '../../core/nearest.ts';
 import { indent } from '../../core/wording.ts';
-import { allVariables, type VariableInfo, variableInfo } from '../../k3s/inventory/variables.ts';
+import {
+  allVariables,
+  type VariableInfo,
+  variableInfo,
+  variableNamed,
+} from '../../k3s/inventory/variables.ts';
 import { checkNames, explanations } from '../../k3s/preflight/all-checks.ts';
 import type { Explanation } from '../../k3s/preflight/define-check.ts';
 import type { Palette } from '../../ui/color.ts';
 import { checkText, errorText } from '../../ui/explanation-text.ts';
 import { paragraph } from '../../ui/paragraphs.ts';
-import { type ShownSchema, typeWords, valueWords } from '../../ui/schema-words.ts';
+import { valueWords } from '../../ui/schema-words.ts';
 import { definitionLines } from '../../ui/table.ts';
 import type { RunCommand } from '../command.ts';
 import { findCommand } from '../commands.ts';
@@ -63,19 +68,10 @@ export const scopeWords = {
   control: 'the machine that fleet runs on',
 } as const satisfies Record<VariableInfo['scope'], string>;
 
-/** The recommended type: the first alternative of the schema, plus special keywords (`drain: agents`). */
-export function variableType(info: VariableInfo): string {
-  const schema = info.schema as ShownSchema;
-  const [usual = schema, ...others] = schema.anyOf ?? [];
-  return typeWords({
-    anyOf: [usual, ...others.filter((one) => one.enum !== undefined || one.const !== undefined)],
-  });
-}
-
 function variableText(info: VariableInfo, palette: Palette): string {
   const { example } = info;
   return [
-    `${palette.bold(info.name)} ${palette.dim(`(${variableType(info)})`)}`,
+    `${palette.bold(info.name)} ${palette.dim(`(${variableNamed(info.name)?.typeName})`)}`,
     ...paragraph(info.description, '  '),
     '',
     `  For: ${scopeWords[info.scope]}`,

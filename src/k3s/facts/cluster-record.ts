@@ -123,7 +123,6 @@ export type ClusterRecord = Static<typeof clusterRecordSchema>;
 export type SharedRecord = Omit<ClusterRecord, 'format' | 'server'>;
 export type Operation = Static<typeof operationSchema>;
 export type RestoreRecord = Static<typeof restoreSchema>;
-export type RecoveryRecord = Static<typeof recoverySchema>;
 export type RollbackRecord = Static<typeof rollbackSchema>;
 export type RotationRecord = Static<typeof rotationSchema>;
 
