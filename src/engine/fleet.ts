@@ -60,9 +60,6 @@ export interface Variables {
 /** Holds all inputs of an operation, by name. The space keeps templates from referencing it. */
 export const OPERATION_INPUTS = 'operation inputs';
 
-/** In place of the default of an input that is undefined unless an operation sets it. */
-export const ONLY_FROM_OPERATION: unique symbol = Symbol('only from an operation');
-
 /** The value of a variable that may change after `Variables.with`. Reading it counts as a read outside, like that of the clock. */
 export class ChangingValue {
   constructor(public value: unknown) {}

@@ -9,7 +9,6 @@ import { WholeFloat, withFloats } from '../../core/whole-float.ts';
 import { withBigintsAsStrings } from '../../core/whole-number.ts';
 import {
   ChangingValue,
-  ONLY_FROM_OPERATION,
   OPERATION_INPUTS,
   type Rendering,
   type Variables,
@@ -225,10 +224,8 @@ export class HostVariables implements Variables {
 
   #input(name: string): unknown {
     const byDefault = this.shared.defaultOf?.(name);
-    const isReserved = byDefault === ONLY_FROM_OPERATION;
     if (lastOf(this.overlays, OPERATION_INPUTS) !== undefined)
-      return (this.#value(OPERATION_INPUTS) as Dict)[name] ?? (isReserved ? undefined : byDefault);
-    if (isReserved) return undefined;
+      return (this.#value(OPERATION_INPUTS) as Dict)[name] ?? byDefault;
     if (!this.extra.has(name) && lastOf(this.overlays, name) === undefined) return byDefault;
     const value = this.#value(name);
     // `-e name=false` gives a string.

@@ -1,9 +1,9 @@
-import { type Host, ONLY_FROM_OPERATION } from '../../engine/fleet.ts';
+import type { Host } from '../../engine/fleet.ts';
 
 /** The types of inputs. With `fleet play` a value comes from `-e` or a playbook, where a word may stand for a list and a number for a text. */
 
 interface Input<Value> {
-  readonly default: Value | typeof ONLY_FROM_OPERATION;
+  readonly default: Value;
   readonly read: (given: unknown) => Value;
   /** The flag of the command that sets it. */
   readonly flag?: string;
@@ -21,11 +21,21 @@ export const listOf = (): Input<readonly string[]> => ({ default: [], read: text
 export const optional = (flag?: string): Input<string | undefined> => ifSet(String, flag);
 export const optionalList = (): Input<readonly string[] | undefined> => ifSet(texts);
 
-/** No variable can set it. */
-export const fromOperation = <Value>(): Input<Value | undefined> => ({
-  default: ONLY_FROM_OPERATION,
-  read: (given) => given as Value | undefined,
-});
+/** A typed value for steps. No variable can make one, and neither templates nor the search for secrets change what is in it. */
+export class Sealed {
+  readonly #value: unknown;
+
+  constructor(value: unknown) {
+    this.#value = value;
+  }
+
+  static open(given: unknown): unknown {
+    return given instanceof Sealed ? given.#value : undefined;
+  }
+}
+
+export const sealed = <Value>(): Input<Value | undefined> =>
+  ifSet((given) => Sealed.open(given) as Value | undefined);
 
 export type InputValues<Table> = {
   readonly [Name in keyof Table]: Table[Name] extends Input<infer Value> ? Value : never;

@@ -1,12 +1,14 @@
-import type { Host } from '../../engine/fleet.ts';
+import { type Host, OPERATION_INPUTS } from '../../engine/fleet.ts';
+import { asData } from '../../engine/tasks/as-data.ts';
 import type { RestorePlan } from '../restore/rules/restore-plan.ts';
 import {
-  fromOperation,
   type InputValues,
   inputReader,
   listOf,
   optional,
   optionalList,
+  Sealed,
+  sealed,
   yesOrNo,
 } from './input-kinds.ts';
 
@@ -58,7 +60,7 @@ export const operationInputs = {
   rotate_ca_path: optional('fleet rotate ca --path'),
 
   /** What a restore, a recovery or a rollback has decided. */
-  restore_plan: fromOperation<RestorePlan>(),
+  restore_plan: sealed<RestorePlan>(),
   /** The server through which other servers join, because `api_endpoint` may lead to a lost one. */
   join_through: optional(),
   /** Nodes may still have addresses that their hosts have lost. */
@@ -68,6 +70,11 @@ export const operationInputs = {
 };
 
 export type OperationInputs = Partial<InputValues<typeof operationInputs>>;
+
+/** The extra variables that hand inputs to a playbook. */
+export function inputVariables({ restore_plan: plan, ...inputs }: OperationInputs): Record<string, unknown> {
+  return { [OPERATION_INPUTS]: { ...asData(inputs), restore_plan: plan && new Sealed(plan) } };
+}
 
 export type InputName = keyof typeof operationInputs;
 

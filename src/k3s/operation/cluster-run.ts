@@ -2,13 +2,13 @@ import { dirname } from 'node:path';
 import { bundledPlaybook } from '../../ansible/playbook/bundled.ts';
 import type { FleetError } from '../../core/errors.ts';
 import { oncePer } from '../../core/once-per.ts';
-import { type Fleet, OPERATION_INPUTS } from '../../engine/fleet.ts';
+import type { Fleet } from '../../engine/fleet.ts';
 import { type HostView, viewOf } from '../../engine/step.ts';
 import { asData } from '../../engine/tasks/as-data.ts';
 import type { Activity } from '../history/operation-table.ts';
 import { clusterName, firstNodeOf } from '../inventory/cluster.ts';
 import { ignoredInput } from '../inventory/input-check.ts';
-import { isInputName, type OperationInputs } from '../inventory/operation-inputs.ts';
+import { inputVariables, isInputName, type OperationInputs } from '../inventory/operation-inputs.ts';
 import { settingsOf } from '../inventory/settings.ts';
 import type { TestRequest } from '../network/probe/pod-network-test.ts';
 import { passwordOf } from '../rules/membership.ts';
@@ -65,7 +65,7 @@ export async function prepareClusterRun(
   const narrowed: LoadedCluster = {
     ...loaded,
     scope: loaded.scope.with(asData({ server_group: serverGroup, agent_group: agentGroup })),
-    extraVars: { ...loaded.extraVars, [OPERATION_INPUTS]: asData(inputs) },
+    extraVars: { ...loaded.extraVars, ...inputVariables(inputs) },
     hostsOf: (pattern) => loaded.hostsOf(pattern).filter((host) => nodes.includes(host)),
   };
   const path = bundledPlaybook(playbook);

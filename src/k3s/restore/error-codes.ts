@@ -14,7 +14,6 @@ import {
   recoverCommand,
   renameServerFolder,
 } from '../rules/recovery-advice.ts';
-
 import { objectStoreUnreadable, snapshotNotFound } from '../snapshots/error-codes.ts';
 
 const exampleSnapshot = 'nightly-server1-1763682000';

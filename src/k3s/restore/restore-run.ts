@@ -35,6 +35,7 @@ export async function prepareRestore(
     servers: servers.map(({ name }) => name),
     agents: agents.map(({ name }) => name),
   };
+  if (request.newToken !== undefined) loaded.options.redactor.add(request.newToken);
   const command = activity === 'restore' || activity === 'back' ? 'snapshot' : activity;
   const run = await prepareClusterRun(
     { ...loaded, extraVars: { ...loaded.extraVars, hosts_to: asData(phaseHosts(plan)) } },

@@ -7,11 +7,12 @@ import { oncePer } from '../../../src/core/once-per.ts';
 import { Redactor } from '../../../src/core/secrets/secret.ts';
 import { sh } from '../../../src/core/shell.ts';
 import { ask, type Fact, factAsked, hostsAsked } from '../../../src/engine/fact.ts';
-import { type Fleet, type Host, OPERATION_INPUTS } from '../../../src/engine/fleet.ts';
+import type { Fleet, Host } from '../../../src/engine/fleet.ts';
 import type { Task } from '../../../src/engine/play.ts';
 import { type HostView, viewOf } from '../../../src/engine/step.ts';
 import { prepare } from '../../../src/engine/tasks/prepare.ts';
 import { clockReading } from '../../../src/k3s/facts/clock-reading.ts';
+import { inputVariables } from '../../../src/k3s/inventory/operation-inputs.ts';
 import { k3sVariables } from '../../../src/k3s/inventory/variables.ts';
 import { readInventory } from '../../../src/k3s/load/read-inventory.ts';
 import { k3sNode, sharedByNodes } from '../../../src/k3s/node-view/node.ts';
@@ -39,7 +40,7 @@ function clusterOf(servers: readonly object[], agents: readonly object[]): Promi
 
 /** What a run has set before the tasks that read it. */
 const ofRun = {
-  [OPERATION_INPUTS]: sampleInputs,
+  ...inputVariables(sampleInputs),
   ansible_failed_result: { msg: 'it failed', error: { code: 'REFUSED', message: 'it failed' } },
 };
 const scopeOf = oncePer((host: Host) => host.vars.with(ofRun));

@@ -1,11 +1,11 @@
 import { bundledPlaybook } from '../../../src/ansible/playbook/bundled.ts';
 import { compilePlaybook } from '../../../src/ansible/playbook/compile.ts';
 import { Secret } from '../../../src/core/secrets/secret.ts';
-import { type Fleet, OPERATION_INPUTS } from '../../../src/engine/fleet.ts';
+import type { Fleet } from '../../../src/engine/fleet.ts';
 import type { Task } from '../../../src/engine/play.ts';
 import { allEntries } from '../../../src/engine/tasks/entries.ts';
 import { allSteps, stepNamed } from '../../../src/k3s/all-steps/step-library.ts';
-import type { OperationInputs } from '../../../src/k3s/inventory/operation-inputs.ts';
+import { inputVariables, type OperationInputs } from '../../../src/k3s/inventory/operation-inputs.ts';
 import { planFor, requests, variablesFor } from '../restore/rules/restore-requests.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
 
@@ -40,7 +40,7 @@ export async function bundledTasks(
 ): Promise<readonly (Task & { readonly play: string })[]> {
   const plays = await compilePlaybook(bundledPlaybook(playbook), {
     fleet: fleet ?? (await nodesOf({ servers: ['s1', 's2'], agents: ['a1'] }))('s1').fleet,
-    extraVars: { ...variablesFor(restorePlan), [OPERATION_INPUTS]: sampleInputs },
+    extraVars: { ...variablesFor(restorePlan), ...inputVariables(sampleInputs) },
     steps: { allSteps, stepNamed },
   });
   return plays.flatMap(({ name, tasks }) =>

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { Redactor, Secret } from '../../../src/core/secrets/secret.ts';
+import { Redactor } from '../../../src/core/secrets/secret.ts';
 import { allEntries } from '../../../src/engine/tasks/entries.ts';
 import { readsOutside } from '../../../src/engine/tasks/task-reads.ts';
 import {
@@ -50,7 +50,7 @@ describe('an operation', () => {
     const { warnings, scope, task } = await prepared(vars, extraVars, {});
     expect(scope.template(task.args)).toEqual({ prune: false });
     expect(names.map((name) => scope.input?.(name))).toEqual(
-      names.map((name) => (name === 'restore_plan' ? undefined : operationInputs[name].default)),
+      names.map((name) => operationInputs[name].default),
     );
     expect(warnings.toSorted()).toEqual(
       names
@@ -67,25 +67,10 @@ describe('an operation', () => {
     expect(readsOutside(task, scope)).toBe(false);
   });
 
-  test('hands over text as text and a secret as a secret, and leaves the variables of the user alone', async () => {
-    const inputs = {
-      restore_plan: planFor({
-        ...requests.restore,
-        tokenFile: '{{ 1 + 1 }}',
-        newToken: new Secret('a-new-one'),
-      }),
-      gone: ['a9'],
-    };
-    const { scope } = await prepared({ gone: 'fishing' }, [], inputs);
-    const lookups = ["'restore_plan').tokenFile", "'restore_plan').newToken", "'gone')"].map(
-      (end) => `{{ lookup('input', ${end} }}`,
-    );
-    expect(JSON.parse(JSON.stringify(scope.template([...lookups, '{{ gone }}'])))).toEqual([
-      '{{ 1 + 1 }}',
-      '[secret]',
-      ['a9'],
-      'fishing',
-    ]);
+  test('hands over text as text, and leaves the variables of the user alone', async () => {
+    const { scope } = await prepared({ gone: 'fishing' }, [], { rotate_note: '{{ 1 + 1 }}', gone: ['a9'] });
+    const lookups = ['rotate_note', 'gone'].map((name) => `{{ lookup('input', '${name}') }}`);
+    expect(scope.template([...lookups, '{{ gone }}'])).toEqual(['{{ 1 + 1 }}', ['a9'], 'fishing']);
     expect(scope.template("{{ lookup('input', 'rotate_on') | default('none') }}")).toBe('none');
     expect(() => scope.template("{{ lookup('input', 'rotate_on') }}")).toThrow(
       "input 'rotate_on' is undefined",

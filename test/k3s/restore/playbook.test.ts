@@ -8,6 +8,7 @@ import { OPERATION_INPUTS } from '../../../src/engine/fleet.ts';
 import { type HostView, viewOf } from '../../../src/engine/step.ts';
 import { allEntries } from '../../../src/engine/tasks/entries.ts';
 import { allSteps, stepNamed } from '../../../src/k3s/all-steps/step-library.ts';
+import { inputOf } from '../../../src/k3s/inventory/operation-inputs.ts';
 import { phaseHosts } from '../../../src/k3s/restore/rules/phase-hosts.ts';
 import type { RecoveryDecision } from '../../../src/k3s/restore/rules/recovery-decision.ts';
 import {
@@ -205,6 +206,18 @@ test('the playbooks name exactly the phases that have hosts', () => {
   expect(new Set(text.match(/(?<=hosts_to\.)\w+/g))).toEqual(
     new Set(Object.keys(phaseHosts(planFor(requests.restore)))),
   );
+});
+
+test('no phase is taken for a secret by its name', () => {
+  const phases = Object.keys(phaseHosts(planFor(requests.restore)));
+  const scope = fleet.vars.with({ hosts_to: Object.fromEntries(phases.map((phase) => [phase, ['s1']])) });
+  expect(scope.template(phases.map((phase) => `{{ hosts_to.${phase} }}`))).toEqual(phases.map(() => ['s1']));
+});
+
+test('a step gets the name and the path of a snapshot as text, whatever they look like', () => {
+  const texts = { name: 'token={{ 1 + 1 }}', file: '/backup/password=a-long-word-1/ssh://me:word@host' };
+  const vars = fleet.vars.with(variablesFor(restoreOf(texts).restore_plan));
+  expect(inputOf({ vars }, 'restore_plan')?.source).toMatchObject(texts);
 });
 
 describe('fleet play', () => {

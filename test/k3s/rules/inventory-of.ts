@@ -6,10 +6,10 @@ import { stringify } from 'yaml';
 import { loadFleet } from '../../../src/ansible/inventory/load-fleet.ts';
 import { reveal } from '../../../src/core/secrets/secret.ts';
 import { describeAction } from '../../../src/engine/actions/action-text.ts';
-import { OPERATION_INPUTS } from '../../../src/engine/fleet.ts';
 import type { Task } from '../../../src/engine/play.ts';
 import type { AnyStep, HostView, Plan } from '../../../src/engine/step.ts';
 import type { OperationInputs } from '../../../src/k3s/inventory/operation-inputs.ts';
+import { inputVariables } from '../../../src/k3s/inventory/operation-inputs.ts';
 import { defaultInTemplates } from '../../../src/k3s/inventory/variables.ts';
 import { summarizeChange } from '../../../src/k3s/operation/summarize-change.ts';
 import type { ApiWrite } from '../../../src/kubernetes/api-write.ts';
@@ -54,7 +54,7 @@ export async function nodesOf({
       return {
         name,
         groups: host.groups,
-        vars: host.vars.with(inputs === undefined ? {} : { [OPERATION_INPUTS]: inputs }),
+        vars: host.vars.with(inputs === undefined ? {} : inputVariables(inputs)),
         fleet,
         searchPath: [],
       };

@@ -1,6 +1,6 @@
 import { Secret } from '../../../../src/core/secrets/secret.ts';
-import { OPERATION_INPUTS } from '../../../../src/engine/fleet.ts';
 import { asData } from '../../../../src/engine/tasks/as-data.ts';
+import { inputVariables } from '../../../../src/k3s/inventory/operation-inputs.ts';
 import { phaseHosts } from '../../../../src/k3s/restore/rules/phase-hosts.ts';
 import {
   type RestorePlan,
@@ -67,7 +67,7 @@ export function planFor(request: RestoreRequest): RestorePlan {
 
 /** The extra variables with which an operation runs restore.yml. */
 export function variablesFor(plan: RestorePlan): Record<string, unknown> {
-  return asData({ [OPERATION_INPUTS]: { restore_plan: plan }, hosts_to: phaseHosts(plan) });
+  return { ...inputVariables({ restore_plan: plan }), hosts_to: asData(phaseHosts(plan)) };
 }
 
 /** The inputs of a restore of that snapshot on `s1`. */
