@@ -265,7 +265,7 @@ function sizeOf(fleet: Fleet, group: string): number {
 
 function contextValue(host: Host): string | undefined {
   const value = ifReadable(() => host.vars.get('cluster_context'));
-  return typeof value === 'string' ? value : undefined;
+  return typeof value === 'string' || typeof value === 'number' ? String(value) : undefined;
 }
 
 /** The cluster whose servers are in a group, limited to the group's hosts. `undefined` if several clusters match. */
