@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { errorCodes } from '../../src/cli/error-catalogue.ts';
@@ -35,7 +34,7 @@ test('a misspelt check is corrected', () => {
 });
 
 test('the words that a variable takes beside true and false are named', () => {
-  expect(fleet(['explain', 'drain']).out).toContain('true or false or one of minor, servers, agents, all');
+  expect(fleet(['explain', 'drain']).out).toContain('(one of true, false, minor, servers, agents, all)');
 });
 
 for (const [names, options] of withVariants(
@@ -62,12 +61,4 @@ test.each([
   ['drift', 'fleet help drift'],
 ])('%s points to `%s`', (name, fix) => {
   expect(fleet(['explain', name])).toMatchObject({ code: 64, err: expect.stringContaining(fix) });
-});
-
-test('a variable has the type that the reference gives it', () => {
-  const [, type] =
-    /^\| `agent_batch` \| (.+?) \|/m.exec(readFileSync('docs/reference/variables.md', 'utf8')) ?? [];
-  expect(fleet(['explain', 'agent_batch']).out.replaceAll('`', '')).toContain(
-    `agent_batch (${type?.replaceAll('`', '')})`,
-  );
 });

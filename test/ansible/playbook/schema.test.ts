@@ -27,7 +27,7 @@ const validate = ajv.compile(schema);
 /** As an editor reads it: YAML 1.2, tags of Ansible passed over. */
 function read(yaml: string): unknown {
   const customTags = ['!vault', '!unsafe'].map((tag): ScalarTag => ({ tag, resolve: (text) => text }));
-  return parse(yaml, { customTags });
+  return parse(yaml, { customTags, merge: true });
 }
 
 function playbookOf(read: unknown): unknown {

@@ -133,7 +133,7 @@ it.each([
 ])('%s rejects for a file that cannot be opened, and the process lives', (source, call) => {
   const program = `const [source, path] = process.argv.slice(1);
 await (await import(source)).${call}.catch((error) => console.log(error.code));`;
-  const args = [new URL(`../../src/${source}`, import.meta.url).href, join(place, 'missing')];
+  const args = [new URL(`../../../src/${source}`, import.meta.url).href, join(place, 'missing')];
   const { status, stdout, stderr } = spawnSync(
     process.execPath,
     ['--import', 'tsx', '--input-type=module', '-e', program, ...args],
