@@ -2,6 +2,7 @@ const irregular: ReadonlyMap<string, string> = new Map([
   ['begin', 'began'],
   ['keep', 'kept'],
   ['let', 'let'],
+  ['pin', 'pinned'],
   ['put', 'put'],
   ['reset', 'reset'],
   ['set', 'set'],

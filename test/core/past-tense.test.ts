@@ -6,6 +6,7 @@ test.each([
   ['verify it', 'verified it'],
   ['roll back', 'rolled back'],
   ['begin it', 'began it'],
+  ['pin it', 'pinned it'],
 ])('the past tense of "%s"', (phrase, past) => {
   expect(pastTense(phrase)).toBe(past);
 });
