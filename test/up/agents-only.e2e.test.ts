@@ -100,7 +100,7 @@ test('what needs a server says so', async () => {
 });
 
 test('a reset removes k3s from the agents, and leaves the server alone', async () => {
-  await edge.run(['reset', '--yes', '--confirm', 'k3s-ansible'], { expect: 0 });
+  await edge.run(['reset', '--yes', '--confirm', 'edge'], { expect: 0 });
   await on(lab, 'agent-1', '! test -e /usr/local/bin/k3s');
   await on(lab, 'server-1', 'systemctl is-active k3s');
 });
