@@ -12,6 +12,7 @@ import {
   binaryPath,
   fleetFolder,
   keptFolder,
+  nodeNamePath,
   type Role,
   startupFilesFolder,
   unitName,
@@ -95,7 +96,7 @@ export function linkBinary(from: ShellScript, to: ShellScript): ShellScript {
 
 /**
  * Alternates between two directories and atomically replaces a file that names the valid one, so that there is always one complete
- * set. The image archives of earlier versions are then removed.
+ * set. The image archives of earlier versions are then removed. The pinned node name outlasts a rollback, so it is not saved.
  */
 function keepScript(role: Role, systemdFolder: string, invocation: string, imagesFolder: string) {
   return sh`set -e; umask 077
@@ -106,7 +107,7 @@ old=$(cat "$kept/current" 2> /dev/null || true); slot=a; [ "$old" != a ] || slot
 to="$kept/$slot"; rm -rf "$to"; mkdir -p "$to/files"
 ${linkBinary(sh`"$(readlink -f ${binaryPath})"`, sh`"$to/k3s"`)}
 for path in ${keptPaths(role, systemdFolder)} ${configPartsFolder}/* ${startupFilesFolder}/*; do
-  if [ -f "$path" ]; then mkdir -p "$to/files\${path%/*}"; cp -p "$path" "$to/files$path"; fi
+  if [ -f "$path" ] && [ "$path" != ${nodeNamePath} ]; then mkdir -p "$to/files\${path%/*}"; cp -p "$path" "$to/files$path"; fi
 done
 [ ! -d ${configPartsFolder} ] || { mkdir -p "$to/files"${configPartsFolder}; touch -r ${configPartsFolder} "$to/files"${configPartsFolder}; }
 "$to/k3s" --version 2> /dev/null | ${versionFilter} > "$to/version"

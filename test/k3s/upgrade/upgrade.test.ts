@@ -1,8 +1,9 @@
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { raw } from '../../../src/core/shell.ts';
 import { commandExited } from '../../../src/engine/error-codes.ts';
 import type { Task } from '../../../src/engine/play.ts';
 import type { AnyChange } from '../../../src/engine/step.ts';
@@ -16,6 +17,7 @@ import { noTraces } from '../../../src/k3s/facts/traces.ts';
 import { startFailed, startTimedOut } from '../../../src/k3s/node/error-codes.ts';
 import { summarizeChange } from '../../../src/k3s/operation/summarize-change.ts';
 import { k3sOtherRoleStep } from '../../../src/k3s/removal/other-role.ts';
+import { fleetConfigPath, keptFolder, nodeNamePath } from '../../../src/k3s/rules/paths.ts';
 import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
 import { k3sSavedBeforeStep } from '../../../src/k3s/snapshots/before-upgrade.ts';
 import { k3sFailedStep } from '../../../src/k3s/upgrade/failed.ts';
@@ -235,6 +237,14 @@ describe('the files with which k3s runs well', () => {
     expect((await keep(running, undefined)).verdict).toBe('change');
     expect((await keep(running, kept)).verdict).toBe('unchanged');
     expect((await keep(restarted, { ...kept, differs: ['/usr/local/bin/k3s'] })).verdict).toBe('change');
+  });
+
+  it('leave out the pinned node name, which no rollback restores', async () => {
+    const host = new MovedRoot({ '/usr/local/bin/k3s': '', [fleetConfigPath]: '', [nodeNamePath]: '' });
+    const answer = host.run(raw(`chown() { :; }\n${scriptsIn(await keep(running, undefined))}`));
+    expect(answer).toMatchObject({ code: 0, stderr: '' });
+    const saved = host.path(`${keptFolder}/a/files${host.path(dirname(fleetConfigPath))}`);
+    expect(readdirSync(saved)).toEqual([basename(fleetConfigPath)]);
   });
 
   it('stay saved if a file was deleted that the running process has read', async () => {
