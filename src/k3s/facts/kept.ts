@@ -31,6 +31,9 @@ export interface Kept {
 /** All files in this directory are saved. k3s reads only `*.yaml` and `*.yml`. */
 export const configPartsFolder = `${configFolder}/config.yaml.d`;
 
+/** For `touch -t`: the timestamp of that directory if k3s has started without it. No start is older, so no restart follows. */
+export const beforeAnyStart = '197001020000';
+
 /** The files that are saved besides the binary. */
 export function keptPaths(role: Role, systemdFolder: string): readonly string[] {
   const unit = unitName(role);

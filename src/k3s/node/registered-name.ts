@@ -2,7 +2,7 @@ import { sh } from '../../core/shell.ts';
 import type { Run } from '../../engine/action.ts';
 import { type Refuse, refuseWith } from '../../engine/step.ts';
 import type { Installation } from '../facts/installation.ts';
-import { configPartsFolder } from '../facts/kept.ts';
+import { beforeAnyStart, configPartsFolder } from '../facts/kept.ts';
 import { kubeletCertificatePath, type NodeIdentity } from '../facts/node-identity.ts';
 import { desiredUnit, installedUnit } from '../node-view/effective-unit.ts';
 import {
@@ -119,7 +119,7 @@ export function pinNodeName(name: string): Run {
     what: `write node-name: ${name} to ${nodeNamePath}`,
     danger: 'none',
     script: sh`set -e; directory=${configPartsFolder}; temporary=${`${configFolder}/.fleet-node-name~`}
-[ -d "$directory" ] || { mkdir -p "$directory"; touch -t 197001020000 "$directory"; }
+[ -d "$directory" ] || { mkdir -p "$directory"; touch -t ${beforeAnyStart} "$directory"; }
 umask 077; printf '%s\\n' ${text} > "$temporary"; touch -r "$directory" "$temporary"
 sync "$temporary" 2> /dev/null || sync
 mv -f "$temporary" ${nodeNamePath}; touch -r ${nodeNamePath} "$directory"`,

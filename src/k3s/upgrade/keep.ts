@@ -4,7 +4,7 @@ import { ask, askEach } from '../../engine/fact.ts';
 import { change, unchanged } from '../../engine/step.ts';
 import { imagesFolderOf } from '../airgap/needs.ts';
 import { removeOtherImageBackups } from '../facts/images.ts';
-import { configPartsFolder, kept, keptPaths } from '../facts/kept.ts';
+import { beforeAnyStart, configPartsFolder, kept, keptPaths } from '../facts/kept.ts';
 import { k3sStep } from '../node-view/k3s-step.ts';
 import { k3sNode } from '../node-view/node.ts';
 import { askService } from '../node-view/queries.ts';
@@ -109,7 +109,8 @@ ${linkBinary(sh`"$(readlink -f ${binaryPath})"`, sh`"$to/k3s"`)}
 for path in ${keptPaths(role, systemdFolder)} ${configPartsFolder}/* ${startupFilesFolder}/*; do
   if [ -f "$path" ] && [ "$path" != ${nodeNamePath} ]; then mkdir -p "$to/files\${path%/*}"; cp -p "$path" "$to/files$path"; fi
 done
-[ ! -d ${configPartsFolder} ] || { mkdir -p "$to/files"${configPartsFolder}; touch -r ${configPartsFolder} "$to/files"${configPartsFolder}; }
+parts="$to/files"${configPartsFolder}; mkdir -p "$parts"
+if [ -d ${configPartsFolder} ]; then touch -r ${configPartsFolder} "$parts"; else touch -t ${beforeAnyStart} "$parts"; fi
 "$to/k3s" --version 2> /dev/null | ${versionFilter} > "$to/version"
 printf '%s\n' ${invocation} > "$to/invocation"; echo ${role} > "$to/role"
 find "$to" -exec sync {} + 2> /dev/null || sync

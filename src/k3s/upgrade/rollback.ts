@@ -193,7 +193,7 @@ for path in ${files}; do
     mv -f "$temporary" "$to"
   else rm -f "$path"; fi
 done
-if [ -d "$from/files"${configPartsFolder} ]; then touch -r "$from/files"${configPartsFolder} ${configPartsFolder} 2> /dev/null || true; fi
+${refreshMtime ? sh`:` : sh`touch -c -r "$from/files"${configPartsFolder} ${configPartsFolder} 2> /dev/null || true`}
 ${
   paths.includes(binaryPath)
     ? sh`temporary=${`${binaryPath.slice(0, binaryPath.lastIndexOf('/'))}/.fleet-kept~`}; rm -f "$temporary"

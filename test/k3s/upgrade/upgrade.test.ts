@@ -1,23 +1,25 @@
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { raw } from '../../../src/core/shell.ts';
+import { raw, type ShellScript } from '../../../src/core/shell.ts';
+import type { Run } from '../../../src/engine/action.ts';
 import { commandExited } from '../../../src/engine/error-codes.ts';
 import type { Task } from '../../../src/engine/play.ts';
 import type { AnyChange } from '../../../src/engine/step.ts';
 import { k3sDrainStep, k3sUncordonStep } from '../../../src/k3s/drain/drain-steps.ts';
 import type { BarePod } from '../../../src/k3s/facts/bare-pods.ts';
 import type { InUse } from '../../../src/k3s/facts/in-use.ts';
-import { type Kept, kept as keptFact } from '../../../src/k3s/facts/kept.ts';
+import { configPartsFolder, type Kept, kept as keptFact } from '../../../src/k3s/facts/kept.ts';
 import type { K3sNode, K3sNodes } from '../../../src/k3s/facts/nodes.ts';
 import type { ServerData } from '../../../src/k3s/facts/server-data.ts';
 import { noTraces } from '../../../src/k3s/facts/traces.ts';
 import { startFailed, startTimedOut } from '../../../src/k3s/node/error-codes.ts';
+import { pinNodeName } from '../../../src/k3s/node/registered-name.ts';
 import { summarizeChange } from '../../../src/k3s/operation/summarize-change.ts';
 import { k3sOtherRoleStep } from '../../../src/k3s/removal/other-role.ts';
-import { fleetConfigPath, keptFolder, nodeNamePath } from '../../../src/k3s/rules/paths.ts';
+import { fleetConfigPath, keptFolder } from '../../../src/k3s/rules/paths.ts';
 import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
 import { k3sSavedBeforeStep } from '../../../src/k3s/snapshots/before-upgrade.ts';
 import { k3sFailedStep } from '../../../src/k3s/upgrade/failed.ts';
@@ -227,11 +229,14 @@ describe('uncordoning', () => {
   });
 });
 
+const keep = async (service: InUse, found: Kept | undefined) =>
+  decided(k3sKeepStep, { service, kept: found, records: new Map() }, (await nodesOf())('s1'));
+
+/** Only root may change the owner. */
+const saveScript = async () => raw(`chown() { :; }\n${scriptsIn(await keep(running, undefined))}`);
+
 describe('the files with which k3s runs well', () => {
   const kept: Kept = { version: old, invocation: 'before', differs: [] };
-  const keep = async (service: InUse, found: Kept | undefined) =>
-    decided(k3sKeepStep, { service, kept: found, records: new Map() }, (await nodesOf())('s1'));
-
   it('are saved once, and again after a start with others', async () => {
     const restarted = { ...running, invocation: 'after' };
     expect((await keep(running, undefined)).verdict).toBe('change');
@@ -239,12 +244,22 @@ describe('the files with which k3s runs well', () => {
     expect((await keep(restarted, { ...kept, differs: ['/usr/local/bin/k3s'] })).verdict).toBe('change');
   });
 
-  it('leave out the pinned node name, which no rollback restores', async () => {
-    const host = new MovedRoot({ '/usr/local/bin/k3s': '', [fleetConfigPath]: '', [nodeNamePath]: '' });
-    const answer = host.run(raw(`chown() { :; }\n${scriptsIn(await keep(running, undefined))}`));
-    expect(answer).toMatchObject({ code: 0, stderr: '' });
-    const saved = host.path(`${keptFolder}/a/files${host.path(dirname(fleetConfigPath))}`);
-    expect(readdirSync(saved)).toEqual([basename(fleetConfigPath)]);
+  it.each([
+    ['with', { [fleetConfigPath]: '' }],
+    ['without', {}],
+  ])('are the same before and after the node name is pinned, %s other settings', async (_, settings) => {
+    const save = await saveScript();
+    const savedAfter = (...scripts: ShellScript[]) => {
+      const host = new MovedRoot({
+        '/usr/local/bin/k3s': '',
+        '/etc/systemd/system/k3s.service': '',
+        ...settings,
+      });
+      for (const script of [...scripts, save])
+        expect(host.run(script)).toMatchObject({ code: 0, stderr: '' });
+      return readdirSync(host.path(`${keptFolder}/a/files${host.root}`), { recursive: true }).sort();
+    };
+    expect(savedAfter()).toEqual(savedAfter(pinNodeName('s1').script));
   });
 
   it('stay saved if a file was deleted that the running process has read', async () => {
@@ -369,6 +384,20 @@ describe('putting back', () => {
     expect(wait?.fault?.('', exited('second')).message).toBe(
       `the previous files were restored, but ${exited('second').message}\nthe change had failed: ${original}`,
     );
+  });
+
+  it.each([
+    ['has not read', { ...running, newerThanStart: [fleetConfigPath] }, false],
+    ['has read', { ...running, invocation: 'after', newerThanStart: [fleetConfigPath] }, true],
+  ])('makes a restart due only if needed, when a file goes that k3s %s', async (_, service, isDue) => {
+    const host = new MovedRoot({ '/usr/local/bin/k3s': '', '/run/started': '' });
+    utimesSync(host.path('/run/started'), 1e9, 1e9);
+    host.run(await saveScript());
+    host.run(raw(`mkdir -p ${configPartsFolder}; touch ${fleetConfigPath}`));
+    const plan = (await rollback(service, { ...kept, differs: [fleetConfigPath] })) as AnyChange;
+    expect(host.run((plan.actions[0] as Run).script)).toMatchObject({ code: 0, stderr: '' });
+    expect(readdirSync(host.path(configPartsFolder))).toEqual([]);
+    expect(host.run(raw(`find ${configPartsFolder} -newer /run/started`)).stdout !== '').toBe(isDue);
   });
 
   it('are restored without a restart if the process is still the same', async () => {
