@@ -28,7 +28,6 @@ import * as k3sCheckout from '../k3s/checkout/error-codes.ts';
 import * as k3sDisk from '../k3s/disk/error-codes.ts';
 import * as k3sDrain from '../k3s/drain/error-codes.ts';
 import * as k3sFacts from '../k3s/facts/error-codes.ts';
-import * as k3sHealth from '../k3s/health/error-codes.ts';
 import * as k3sHistory from '../k3s/history/error-codes.ts';
 import * as k3sHost from '../k3s/host/error-codes.ts';
 import * as k3sInventoryCharts from '../k3s/inventory/charts/error-codes.ts';
@@ -52,6 +51,7 @@ import * as k3sRules from '../k3s/rules/error-codes.ts';
 import * as k3sSnapshots from '../k3s/snapshots/error-codes.ts';
 import * as k3sStatus from '../k3s/status/error-codes.ts';
 import * as k3sUpgrade from '../k3s/upgrade/error-codes.ts';
+import * as k3sVolumes from '../k3s/volumes/error-codes.ts';
 import * as k3sWorkloads from '../k3s/workloads/error-codes.ts';
 import * as library from '../library/error-codes.ts';
 import * as queue from '../queue/error-codes.ts';
@@ -98,7 +98,7 @@ const features = [
   k3sDrain,
   k3sFacts,
   k3sHistory,
-  k3sHealth,
+  k3sVolumes,
   k3sHost,
   k3sInventoryCharts,
   k3sInventory,

@@ -15,7 +15,6 @@ import { configPath, defaultDataFolder } from '../rules/paths.ts';
 import { keepData } from '../rules/recovery-advice.ts';
 import { renameAdvice } from './rename-advice.ts';
 import { failureHeading, failureText, type StartFailure, type StartStage } from './start-failure.ts';
-import { type StrandedVolume, volumeText } from './volume-text.ts';
 
 /** The part of the k3s log that an error quotes. */
 export interface LogExcerpt {
@@ -248,21 +247,6 @@ export const restartPending = declareError('RESTART_PENDING', {
       `A file was removed or replaced after k3s started. Restart k3s on ${host} with fleet restart.`,
   },
   example: { host: 'node1', flags: ['node-ip'] },
-});
-
-export const volumeWithoutNode = declareError('VOLUME_WITHOUT_NODE', {
-  explanation: 'The node affinity of a PersistentVolume matches only Nodes that are deleted.',
-  message: (volume: StrandedVolume) => `no remaining node can mount ${volumeText(volume)}`,
-  fix: 'Its pods stay Pending until a node with that name joins, or you recreate the claim. Restore its data from a backup.',
-  example: { name: 'pvc-7d1c', claim: 'shop/db', nodes: ['node1'] },
-});
-
-export const volumesUnknown = declareError('VOLUMES_UNKNOWN', {
-  explanation: 'Nodes are deleted, and fleet could not check whether PersistentVolumes depend on them.',
-  message: ({ nodes }: { nodes: readonly string[] }) =>
-    `the PersistentVolumes could not be listed, so some may be tied to ${nodes.join(', ')}`,
-  fix: 'Check their node affinity on a server: sudo k3s kubectl describe persistentvolumes.',
-  example: { nodes: ['node1'] },
 });
 
 export const agentsHaveServerToken = declareError('AGENT_HAS_SERVER_TOKEN', {

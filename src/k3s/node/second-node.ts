@@ -1,8 +1,8 @@
 import { oncePer } from '../../core/once-per.ts';
 import type { HostView } from '../../engine/step.ts';
 import type { K3sNode } from '../facts/nodes.ts';
-import { nodesOfVolume, type PinnedVolume } from '../facts/pinned-volumes.ts';
 import { k3sNode } from '../node-view/node.ts';
+import { nodesOfVolume, type PinnedVolume } from '../volumes/facts/pinned-volumes.ts';
 import { ownersOf } from './node-owner.ts';
 
 /** A host that boots under another host name, without a pinned node name, registers a second Node. */

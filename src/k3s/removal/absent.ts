@@ -24,7 +24,7 @@ import { askConfigFiles } from '../node-view/host-settings.ts';
 import { nodeStep } from '../node-view/node-step.ts';
 import { askInstallation } from '../node-view/queries.ts';
 import { defaultDataFolder, uninstallPath } from '../rules/paths.ts';
-import { lostVolumes } from './local-volumes.ts';
+import { lostVolumes } from '../volumes/local-volumes.ts';
 import { lostSnapshots } from './lost-snapshots.ts';
 
 export const k3sAbsentStep = nodeStep({

@@ -5,13 +5,13 @@ import { askEach, askStable } from '../../engine/fact.ts';
 import { change, refuseWith, unchanged } from '../../engine/step.ts';
 import { apiPath } from '../../kubernetes/api-object.ts';
 import { type ApiWrite, deletion } from '../../kubernetes/api-write.ts';
-import { type PinnedVolume, pinnedVolumes } from '../facts/pinned-volumes.ts';
 import { k3sTraces } from '../facts/traces.ts';
 import { inputOf } from '../inventory/operation-inputs.ts';
 import { placesOf } from '../node/k3s-places.ts';
 import { nodeStep } from '../node-view/node-step.ts';
+import { type PinnedVolume, pinnedVolumes } from '../volumes/facts/pinned-volumes.ts';
+import { volumeNameOf } from '../volumes/local-volumes.ts';
 import { noRemainingServerAnswers } from './error-codes.ts';
-import { volumeNameOf } from './local-volumes.ts';
 
 /** A claim that stayed bound to a deleted directory would keep its pod Pending for ever. */
 export const k3sClaimsAbsentStep = nodeStep({

@@ -25,7 +25,6 @@ import { tokensNotListed } from '../node/error-codes.ts';
 import { whyNotOwnNode } from '../node/node-owner.ts';
 import { deleteLeftToken, deleteNode, sameNode } from '../node/node-removal.ts';
 import { stopAction } from '../node/stop-action.ts';
-import { strandedVolumes } from '../node/stranded-volumes.ts';
 import { k3sStep } from '../node-view/k3s-step.ts';
 import { k3sNode, observedNodeName } from '../node-view/node.ts';
 import { askIdentity, askService } from '../node-view/queries.ts';
@@ -33,6 +32,7 @@ import { lastServerRemoved } from '../planner/error-codes.ts';
 import { membersAmong, whyNotRemoveNode, whyNotStop } from '../planner/may-server-stop.ts';
 import { leavingDropIn, unitName } from '../rules/paths.ts';
 import { quorumOf } from '../rules/quorum.ts';
+import { strandedVolumes } from '../volumes/stranded-volumes.ts';
 import { noRemainingServerAnswers, removalDeletesPods } from './error-codes.ts';
 
 const args = argumentsOf([], {

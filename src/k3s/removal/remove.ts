@@ -7,7 +7,6 @@ import { type Cluster, clusterName, requireServer } from '../../k3s/inventory/cl
 import { settingsOf } from '../../k3s/inventory/settings.ts';
 import { type AgentToken, agentTokens } from '../facts/agent-tokens.ts';
 import { type NodeIdentity, nodeIdentity } from '../facts/node-identity.ts';
-import { type PinnedVolume, pinnedVolumes } from '../facts/pinned-volumes.ts';
 import { serverIdentity } from '../facts/server-identity.ts';
 import { k3sTraces } from '../facts/traces.ts';
 import type { OperationInputs } from '../inventory/operation-inputs.ts';
@@ -30,6 +29,8 @@ import {
   identifyCluster,
   withLostDatabase,
 } from '../planner/cluster-identity.ts';
+import { type PinnedVolume, pinnedVolumes } from '../volumes/facts/pinned-volumes.ts';
+import { localVolumeText, volumesIn } from '../volumes/local-volumes.ts';
 import { requireOwnNodes } from './claimed-nodes.ts';
 import {
   endpointLeaves,
@@ -42,7 +43,6 @@ import {
   volumesOnHosts,
 } from './error-codes.ts';
 import { credentialsWarning, tokensWithoutNode } from './left-credentials.ts';
-import { localVolumeText, volumesIn } from './local-volumes.ts';
 
 export interface RemoveOptions extends PlaybookOptions {
   /** Hosts or groups of the inventory; with `gone` also names of Nodes that are not in it. */

@@ -16,12 +16,12 @@ import {
   withoutNode,
 } from '../node/cluster-nodes.ts';
 import { deleteLeftToken, deleteNode, sameNode } from '../node/node-removal.ts';
-import { strandedVolumes } from '../node/stranded-volumes.ts';
 import { k3sStep } from '../node-view/k3s-step.ts';
 import { k3sNode, observedNodeName } from '../node-view/node.ts';
 import type { K3sNodeView } from '../node-view/node-view.ts';
 import { inDataFolder } from '../node-view/queries.ts';
 import { whyNotRemoveNode } from '../planner/may-server-stop.ts';
+import { strandedVolumes } from '../volumes/stranded-volumes.ts';
 import {
   nodesNotInInventory,
   pruneLimited,

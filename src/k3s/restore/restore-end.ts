@@ -10,12 +10,12 @@ import { admittedStep } from '../history/admitted-step.ts';
 import { isNodeOf } from '../node/cluster-nodes.ts';
 import { deleteNode } from '../node/node-removal.ts';
 import { askIdentities, writeRecords } from '../node/record-writes.ts';
-import { strandedVolumes } from '../node/stranded-volumes.ts';
 import { k3sNode, observedNodeName } from '../node-view/node.ts';
 import { inDataFolder } from '../node-view/queries.ts';
 import { identifyCluster } from '../planner/cluster-identity.ts';
 import { withRestoreFinished } from '../planner/desired-records.ts';
 import { noApiReady } from '../snapshots/error-codes.ts';
+import { strandedVolumes } from '../volumes/stranded-volumes.ts';
 import { restoreStep } from './restore-step.ts';
 import { replacesServers } from './rules/restore-plan.ts';
 

@@ -4,14 +4,12 @@ import { viewOf } from '../../engine/step.ts';
 import { type DnsState, dnsState } from '../addons/dns-state.ts';
 import { type HelmChart, helmCharts } from '../charts/facts/helm-charts.ts';
 import type { K3sNode } from '../facts/nodes.ts';
-import { type PinnedVolume, pinnedVolumes } from '../facts/pinned-volumes.ts';
 import {
   addonSetupOf,
   type ClusterWorkloads,
   clusterWorkloads,
   installsCharts,
 } from '../health/facts/cluster-workloads.ts';
-import { expectedVolumes, type LostVolume, lostAmong, missingPathFacts } from '../health/lost-volumes.ts';
 import { type NotRunning, notRunningIn } from '../health/not-running.ts';
 import { firstNodeOf } from '../inventory/cluster.ts';
 import { type ManifestState, manifestStates } from '../manifests/facts/manifest-states.ts';
@@ -21,6 +19,8 @@ import type { K3sNodeView } from '../node-view/node-view.ts';
 import { k3sSetting } from '../node-view/written-settings.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import type { QueryResult } from '../operation/query-hosts.ts';
+import { type PinnedVolume, pinnedVolumes } from '../volumes/facts/pinned-volumes.ts';
+import { expectedVolumes, type LostVolume, lostAmong, missingPathFacts } from '../volumes/lost-volumes.ts';
 import { podReleased } from '../workloads/error-codes.ts';
 import { type ServedAddress, servedAddresses } from './facts/served-addresses.ts';
 import type { NodeStatus } from './node-status.ts';

@@ -5,7 +5,6 @@ import { allEntries, stepsOf } from '../../engine/tasks/entries.ts';
 import { type AddonsState, k3sAddonsStep } from '../addons/addons.ts';
 import { type ClusterState, k3sDnsStep } from '../addons/dns.ts';
 import { dnsNotReady } from '../addons/error-codes.ts';
-import { k3sVolumesStep, type VolumesState } from '../health/volumes.ts';
 import { apiNotReached } from '../host/error-codes.ts';
 import type { KubeconfigOutcome } from '../kubeconfig/fetch-kubeconfig.ts';
 import {
@@ -20,6 +19,7 @@ import { type OperationContext, warn } from '../operation/context.ts';
 import { verifyPodNetwork } from '../operation/pod-network.ts';
 import { type ApprovalOptions, applyRun, type RunOutcome, succeeded } from '../operation/run.ts';
 import { apiFailureOf } from '../preflight/facts/api-access.ts';
+import { k3sVolumesStep, type VolumesState } from '../volumes/check-step.ts';
 
 /** What a user needs after `up`. */
 export interface ClusterSummary extends ClusterState, AddonsState, VolumesState {

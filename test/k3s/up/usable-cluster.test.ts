@@ -3,11 +3,11 @@ import type { AnyStep } from '../../../src/engine/step.ts';
 import { stepsOf } from '../../../src/engine/tasks/entries.ts';
 import { k3sAddonsStep } from '../../../src/k3s/addons/addons.ts';
 import { k3sDnsStep } from '../../../src/k3s/addons/dns.ts';
-import { k3sVolumesStep } from '../../../src/k3s/health/volumes.ts';
 import { k3sKubeconfigStep } from '../../../src/k3s/kubeconfig/kubeconfig.ts';
 import type { ClusterRun } from '../../../src/k3s/operation/cluster-run.ts';
 import type { PreparedRun, RunOutcome } from '../../../src/k3s/operation/run.ts';
 import { applyUntilUsable, type UpOutcome } from '../../../src/k3s/up/usable-cluster.ts';
+import { k3sVolumesStep } from '../../../src/k3s/volumes/check-step.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
 
 const run = {

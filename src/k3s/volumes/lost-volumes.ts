@@ -1,7 +1,7 @@
 import { sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
 import type { K3sNode } from '../facts/nodes.ts';
-import { nodesOfVolume, type PinnedVolume } from '../facts/pinned-volumes.ts';
+import { nodesOfVolume, type PinnedVolume } from './facts/pinned-volumes.ts';
 
 /** Finds the bound local volumes whose data is not where their pods look for it. */
 

@@ -1,7 +1,7 @@
-import type { ApiFact } from '../../engine/fact.ts';
-import { type ApiObject, apiPath, type Metadata, type StringMap } from '../../kubernetes/api-object.ts';
-import { type NodeSelectorTerm, selectsNode } from '../rules/selectors.ts';
-import type { K3sNode } from './nodes.ts';
+import type { ApiFact } from '../../../engine/fact.ts';
+import { type ApiObject, apiPath, type Metadata, type StringMap } from '../../../kubernetes/api-object.ts';
+import type { K3sNode } from '../../facts/nodes.ts';
+import { type NodeSelectorTerm, selectsNode } from '../../rules/selectors.ts';
 
 /** A PersistentVolume that only some nodes can mount. */
 export interface PinnedVolume {

@@ -5,7 +5,6 @@ import { hostless } from '../../engine/phrase.ts';
 import { type HostView, unchanged, unchangedBut } from '../../engine/step.ts';
 import { type NodeIdentity, nodeIdentity } from '../facts/node-identity.ts';
 import { type K3sNodes, k3sNodes } from '../facts/nodes.ts';
-import { type PinnedVolume, pinnedVolumes } from '../facts/pinned-volumes.ts';
 import { companions } from '../host/companions.ts';
 import { inputOf } from '../inventory/operation-inputs.ts';
 import { servesApi } from '../node/readiness.ts';
@@ -13,6 +12,7 @@ import { k3sStep } from '../node-view/k3s-step.ts';
 import { k3sNode, observedNodeName } from '../node-view/node.ts';
 import type { K3sNodeView } from '../node-view/node-view.ts';
 import { volumeDataMissing } from './error-codes.ts';
+import { type PinnedVolume, pinnedVolumes } from './facts/pinned-volumes.ts';
 import { expectedVolumes, type LostVolume, lostAmong, missingPathFacts } from './lost-volumes.ts';
 
 const args = argumentsOf([], {});

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { pinnedVolumes } from '../../../src/k3s/facts/pinned-volumes.ts';
 import { k3sNode } from '../../../src/k3s/node-view/node.ts';
 import { k3sClaimsAbsentStep } from '../../../src/k3s/removal/claims-absent.ts';
-import { lostVolumes, volumesIn } from '../../../src/k3s/removal/local-volumes.ts';
+import { pinnedVolumes } from '../../../src/k3s/volumes/facts/pinned-volumes.ts';
+import { lostVolumes, volumesIn } from '../../../src/k3s/volumes/local-volumes.ts';
 import { assessed } from '../../engine/assessed.ts';
 import { readFrom } from '../../kubernetes/api-with.ts';
 import { decided, nodesOf, writesIn } from '../rules/inventory-of.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { strandedVolumes } from '../../../src/k3s/node/stranded-volumes.ts';
+import { strandedVolumes } from '../../../src/k3s/volumes/stranded-volumes.ts';
 import { assessed } from '../../engine/assessed.ts';
 import { agentNode } from '../rules/seen-of.ts';
 

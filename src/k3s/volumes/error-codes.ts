@@ -2,6 +2,7 @@ import { declareError } from '../../core/declare-error.ts';
 import { quote } from '../../core/shell.ts';
 import { count } from '../../core/wording.ts';
 import type { LostVolume } from './lost-volumes.ts';
+import { type StrandedVolume, volumeText } from './volume-text.ts';
 
 interface LostVolumes {
   readonly volumes: readonly LostVolume[];
@@ -36,4 +37,19 @@ export const volumeDataMissing = declareError('VOLUME_DATA_MISSING', {
       },
     ],
   },
+});
+
+export const volumeWithoutNode = declareError('VOLUME_WITHOUT_NODE', {
+  explanation: 'The node affinity of a PersistentVolume matches only Nodes that are deleted.',
+  message: (volume: StrandedVolume) => `no remaining node can mount ${volumeText(volume)}`,
+  fix: 'Its pods stay Pending until a node with that name joins, or you recreate the claim. Restore its data from a backup.',
+  example: { name: 'pvc-7d1c', claim: 'shop/db', nodes: ['node1'] },
+});
+
+export const volumesUnknown = declareError('VOLUMES_UNKNOWN', {
+  explanation: 'Nodes are deleted, and fleet could not check whether PersistentVolumes depend on them.',
+  message: ({ nodes }: { nodes: readonly string[] }) =>
+    `the PersistentVolumes could not be listed, so some may be tied to ${nodes.join(', ')}`,
+  fix: 'Check their node affinity on a server: sudo k3s kubectl describe persistentvolumes.',
+  example: { nodes: ['node1'] },
 });

@@ -2,10 +2,10 @@ import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import { askEach } from '../../engine/fact.ts';
 import { type ImpactCheck, impactCheck } from '../../engine/impact.ts';
 import type { K3sNode } from '../facts/nodes.ts';
-import { type PinnedVolume, pinnedVolumes } from '../facts/pinned-volumes.ts';
+import type { ServerAnswer } from '../node/cluster-nodes.ts';
 import { selectsNode } from '../rules/selectors.ts';
-import type { ServerAnswer } from './cluster-nodes.ts';
 import { volumesUnknown, volumeWithoutNode } from './error-codes.ts';
+import { type PinnedVolume, pinnedVolumes } from './facts/pinned-volumes.ts';
 import { type StrandedVolume, volumeText } from './volume-text.ts';
 
 /**

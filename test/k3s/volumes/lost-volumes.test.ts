@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { unreportedNode } from '../../../src/k3s/facts/nodes.ts';
-import { pinnedVolumes } from '../../../src/k3s/facts/pinned-volumes.ts';
-import { expectedVolumes, lostAmong, missingPathFacts } from '../../../src/k3s/health/lost-volumes.ts';
-import { k3sVolumesStep } from '../../../src/k3s/health/volumes.ts';
+import { k3sVolumesStep } from '../../../src/k3s/volumes/check-step.ts';
+import { pinnedVolumes } from '../../../src/k3s/volumes/facts/pinned-volumes.ts';
+import { expectedVolumes, lostAmong, missingPathFacts } from '../../../src/k3s/volumes/lost-volumes.ts';
 import { runIn } from '../../ansible/steps/here.ts';
 import { readFrom } from '../../kubernetes/api-with.ts';
 import { decided, nodesOf } from '../rules/inventory-of.ts';

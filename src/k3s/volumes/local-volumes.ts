@@ -6,8 +6,8 @@ import { dangerSubject } from '../../engine/danger.ts';
 import { ask, askEach, type Fact } from '../../engine/fact.ts';
 import { type ImpactCheck, impactCheck } from '../../engine/impact.ts';
 import type { K3sNode } from '../facts/nodes.ts';
-import { nodesOfVolume, type PinnedVolume, pinnedVolumes } from '../facts/pinned-volumes.ts';
 import type { K3sNodeView } from '../node-view/node-view.ts';
+import { nodesOfVolume, type PinnedVolume, pinnedVolumes } from './facts/pinned-volumes.ts';
 
 /** The volumes that the local-path provisioner has made on a host. It names each directory `VOLUME_NAMESPACE_CLAIM`. */
 
