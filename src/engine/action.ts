@@ -7,7 +7,7 @@ import type { DangerKind, DangerSubject } from './danger.ts';
 import type { AnyFact, ControlFact, Fact, FactReader } from './fact.ts';
 
 /** The closed set of operations on a host. */
-export type Action = Run | Request | Write | Remove | Upload | Wait | Reboot | Save | Collect | Pause;
+export type Action = Run | Request | Write | Remove | Upload | Wait | Reboot | Save | Collect | Pipe | Pause;
 
 /** Runs a script as the step's user. A non-zero exit fails the step unless `anyExit`. */
 export interface Run {
@@ -299,6 +299,23 @@ export interface Collect {
   /** As observed on the host when the change was planned. */
   readonly sizeBytes: number;
   readonly sha256: string;
+}
+
+/**
+ * `ssh FROM … | ssh TO …`: the output of a script on one host is the input of a script on another. It passes through the control node, which
+ * stores nothing. It fails unless both succeed, and begins again from its first byte if it is repeated.
+ */
+export interface Pipe {
+  readonly kind: 'pipe';
+  /** As in `Run`. */
+  readonly what: string;
+  /** This script only reads. */
+  readonly from: { readonly host: string; readonly script: ShellScript };
+  readonly to: { readonly host: string; readonly script: ShellScript };
+  /** An estimate of the data that the scripts handle. The deadline grows with it. */
+  readonly sizeBytes: number;
+  /** Set if the output has about that size. */
+  readonly showsProgress?: true;
 }
 
 interface Pause {

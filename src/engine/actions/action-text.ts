@@ -23,6 +23,8 @@ export function describeAction(action: Action): string {
       return `write ${action.path} on the control node`;
     case 'collect':
       return `fetch ${action.source} to ${action.path} on the control node`;
+    case 'pipe':
+      return action.what;
     case 'pause':
       return action.prompt === undefined ? `pause ${action.durationMs / 1000} s` : 'wait for input';
   }

@@ -1,7 +1,7 @@
 import { FleetError } from '../../core/errors.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import type { Answer } from '../../ssh/connection.ts';
-import type { Action, Request, Run, Upload } from '../action.ts';
+import type { Action, Run, Upload } from '../action.ts';
 import { isShellFact } from '../fact.ts';
 import { storeWaitResult, waitUntilHolds } from '../facts/wait.ts';
 import { controlNode } from '../hosts/action-clock.ts';
@@ -18,6 +18,7 @@ import { commandFailed } from './action-text.ts';
 import { collectFile } from './collect.ts';
 import { fileChanged, promptSkipped } from './error-codes.ts';
 import type { ActingTask, ActionReport, PerformContext } from './perform-context.ts';
+import { pipeBetween, pipeDeadlineMs } from './pipe.ts';
 import { rebootHost } from './reboot.ts';
 import { requestError, sendWrites } from './requests.ts';
 import { saveFile } from './save.ts';
@@ -97,6 +98,22 @@ export async function performAlone(
         ),
         controlNode,
       );
+    case 'pipe': {
+      const [from, to] = [sessionOf(action.from.host), sessionOf(action.to.host)];
+      for (const end of [from, to]) await locks.acquire(end);
+      const ended = action.showsProgress
+        ? () => {}
+        : reportIfSlow(report, action, pipeDeadlineMs(action, deadlineMs));
+      const piped = pipeBetween(action, {
+        from,
+        to,
+        deadlineMs,
+        signal,
+        fenced: (send) => locks.fenced(to, send),
+        onProgress: (done) => report.progress(action.what, done, action.sizeBytes),
+      });
+      return acting(piped.finally(ended), to.host);
+    }
     case 'pause':
       if (action.prompt !== undefined)
         return onAnswer(await acting(promptedAnswer(action.prompt, report, context)));
@@ -182,7 +199,7 @@ async function promptedAnswer(
 const slowAfterMs = 5_000;
 
 /** Reports a script as a wait if it has not ended after some seconds. @returns a function to call when the script has ended */
-export function reportIfSlow(report: ActionReport, run: Run | Request, deadlineMs: number): () => void {
+export function reportIfSlow(report: ActionReport, run: Pick<Run, 'what'>, deadlineMs: number): () => void {
   const timer = setTimeout(() => report.slow(run.what, scaled(deadlineMs)), slowAfterMs);
   return () => {
     clearTimeout(timer);

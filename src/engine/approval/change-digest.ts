@@ -96,6 +96,8 @@ function fieldsOf(action: Action): unknown {
     case 'wait':
       if (action.does !== undefined) return ['run', action.does, action.host];
       return [action.kind, action.what, action.deadlineMs];
+    case 'pipe':
+      return [action.kind, action.from.host, action.to.host];
     case 'pause':
       return [action.kind, action.prompt === undefined && action.durationMs];
     default:

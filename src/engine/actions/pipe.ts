@@ -1,0 +1,94 @@
+import { PassThrough } from 'node:stream';
+import { FleetError } from '../../core/errors.ts';
+import type { Answer } from '../../ssh/connection.ts';
+import type { Pipe } from '../action.ts';
+import { commandExited } from '../error-codes.ts';
+import type { HostSession } from '../hosts/host-session.ts';
+import { interrupted } from '../hosts/interruption.ts';
+import type { Fence, SendFenced } from '../locks/fence.ts';
+import { slowestBytesPerMs, throttledProgress } from '../transfer/upload.ts';
+
+type End = Pick<HostSession, 'host' | 'runBeside'>;
+
+interface Piping {
+  readonly from: End;
+  readonly to: End;
+  /** Excludes the time for the data. */
+  readonly deadlineMs: number;
+  readonly signal: AbortSignal;
+  /** Of the host that writes. */
+  readonly fenced: SendFenced;
+  readonly onProgress: (doneBytes: number) => void;
+}
+
+/** The reader pauses when this much waits for the writer. */
+const bufferBytes = 1024 * 1024;
+
+export function pipeDeadlineMs({ sizeBytes }: Pipe, deadlineMs: number): number {
+  return deadlineMs + Math.floor(sizeBytes / slowestBytesPerMs / 60_000) * 60_000;
+}
+
+/** @throws FleetError of the host whose script has failed first; INTERRUPTED as soon as the signal fires */
+export async function pipeBetween(pipe: Pipe, piping: Piping): Promise<void> {
+  try {
+    requireSuccess(pipe, piping.to, await piping.fenced((fence) => attempt(pipe, piping, fence)));
+  } catch (error) {
+    throw piping.signal.aborted ? interrupted() : error;
+  }
+  if (pipe.showsProgress) piping.onProgress(pipe.sizeBytes);
+}
+
+/** @returns the result of the writer @throws the error of the reader, unless the writer has failed before */
+async function attempt(pipe: Pipe, piping: Piping, fence: Fence): Promise<Answer> {
+  const { from, to, signal } = piping;
+  const deadlineMs = pipeDeadlineMs(pipe, piping.deadlineMs);
+  const buffer = new PassThrough({ highWaterMark: bufferBytes });
+  const writerEnded = new AbortController();
+  const report = throttledProgress(pipe.sizeBytes, piping.onProgress);
+  let doneBytes = 0;
+  const onStdout = (chunk: Buffer): Promise<unknown> | undefined => {
+    doneBytes += chunk.length;
+    // The size is an estimate.
+    if (pipe.showsProgress) report(Math.max(0, Math.min(doneBytes, pipe.sizeBytes - 1)));
+    if (buffer.destroyed || buffer.write(chunk)) return undefined;
+    return untilRoom(buffer);
+  };
+  let readerError: unknown;
+  const reading = from
+    .runBeside(pipe.from.script, { deadlineMs, onStdout, signal: writerEnded.signal })
+    .then((answer) => requireSuccess(pipe, from, answer))
+    .catch((error: unknown) => {
+      if (!writerEnded.signal.aborted) readerError = error;
+    })
+    .finally(() => buffer.end());
+  try {
+    const script = fence.around(pipe.to.script, { restartsAs: `${to.host} ${pipe.what}` });
+    const written = await to.runBeside(script, { deadlineMs, stdin: buffer, signal });
+    // tar ends at the last block of an archive, before the exit status of the reader is known.
+    if (written.code === 0) {
+      buffer.destroy();
+      await reading;
+    }
+    if (readerError !== undefined) throw readerError;
+    return written;
+  } finally {
+    writerEnded.abort();
+    buffer.destroy();
+    await reading;
+  }
+}
+
+function untilRoom(buffer: PassThrough): Promise<void> {
+  return new Promise((resolve) => {
+    const onRoom = (): void => {
+      buffer.off('drain', onRoom).off('close', onRoom);
+      resolve();
+    };
+    buffer.on('drain', onRoom).on('close', onRoom);
+  });
+}
+
+function requireSuccess({ what }: Pipe, { host }: End, { code, stderr }: Answer): void {
+  if (code !== 0)
+    throw new FleetError({ ...commandExited({ what, status: code, output: stderr.trim() }), host });
+}
