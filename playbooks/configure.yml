@@ -15,6 +15,9 @@
     - name: Removed agents stay revoked
       k3s_removed_agents:
       run_once: true
+    - name: Bind moved volumes to their nodes
+      k3s_volumes_bound:
+      run_once: true
     # Before the waits for charts and manifests, which a pod without its volume can fail.
     - name: Check the local volumes
       k3s_volumes:

@@ -14,6 +14,17 @@
         through: "{{ lookup('input', 'staying') }}"
       loop: "{{ lookup('input', 'gone') }}"
 
+- name: Local volumes
+  hosts: "{{ lookup('input', 'mover') }}"
+  gather_facts: false
+  become: true
+  strategy: linear
+  any_errors_fatal: true
+  steps:
+    - name: Move the volumes of one pod after the other
+      include_tasks: move-volumes.yml
+      loop: "{{ lookup('input', 'moved_volumes') }}"
+
 - name: Hosts to remove, one at a time
   hosts: "{{ lookup('input', 'leaving') }}"
   gather_facts: false

@@ -1,5 +1,9 @@
 # `fleet repair`: the part of `fleet up` that cleans up after interrupted runs.
 
+# First, because the node of an open move must stay cordoned.
+- name: Volumes
+  import_playbook: volume-move.yml
+
 - name: Repair
   hosts: "{{ lookup('setting', 'server_group') }}:{{ lookup('setting', 'agent_group') }}"
   gather_facts: false

@@ -326,6 +326,13 @@
   steps:
     - name: Node is ready
       k3s_ready:
+    # The directories are newer than the snapshot. Before the record is closed, so that `fleet up` does it after an interruption.
+    - name: End the move of volumes
+      k3s_volume_move: { stage: end }
+      run_once: true
+    - name: Bind moved volumes to their nodes
+      k3s_volumes_bound: { always: true }
+      run_once: true
     - name: Save a snapshot of the recovered cluster
       k3s_restore_saved:
     - name: Record that all nodes run

@@ -1,5 +1,7 @@
 const irregular: ReadonlyMap<string, string> = new Map([
   ['begin', 'began'],
+  ['bind', 'bound'],
+  ['give', 'gave'],
   ['keep', 'kept'],
   ['let', 'let'],
   ['pin', 'pinned'],
@@ -7,6 +9,8 @@ const irregular: ReadonlyMap<string, string> = new Map([
   ['reset', 'reset'],
   ['set', 'set'],
   ['stop', 'stopped'],
+  ['undo', 'undid'],
+  ['withdraw', 'withdrew'],
   ['write', 'wrote'],
 ]);
 

@@ -163,7 +163,7 @@ export interface Step<Args extends TSchema, Observed> {
   outcome?(known: Partial<Observed>, args: Static<Args>, host: HostView): Partial<Observed>;
   look(args: Static<Args>, host: HostView): Queries<Observed>;
   /**
-   * For a step that only reads: queries that depend on the results of `look`, for one more round trip. `plan` gets the results of both.
+   * For a step that only reads, or is `imperative`: queries that depend on the results of `look`, for one more round trip. `plan` gets the results of both.
    * `undefined` if there are none.
    */
   followUp?(observed: Observed, args: Static<Args>, host: HostView): Partial<Queries<Observed>> | undefined;

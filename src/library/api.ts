@@ -110,7 +110,9 @@ export interface RemoveOptions extends OperationOptions {
   readonly hosts: readonly string[];
   /** Delete the Nodes of hosts that are unreachable or not in the inventory. k3s stays installed on them. */
   readonly gone?: boolean;
-  /** Delete the local volumes of the hosts, and their claims. Without it, a host that has any is refused. */
+  /** The host that gets their local volumes. Default: nodes that have room and can run their pods. */
+  readonly volumesTo?: string;
+  /** Delete the local volumes of the hosts, and their claims, instead of moving them. */
   readonly deleteVolumes?: boolean;
   /** Required with `deleteVolumes`. Must equal the name of the cluster. */
   readonly clusterName?: string;

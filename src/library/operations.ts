@@ -271,12 +271,13 @@ function restoreResultOf(outcome: RestoreOutcome): RestoreResult {
   return { ...resultOf(outcome), undoSnapshot, skippedHosts, tokenFile };
 }
 
-/** Drains nodes, deletes them from the cluster and uninstalls k3s. Take them out of the inventory afterwards, or `apply` adds them again. */
+/** Moves the local volumes of nodes, drains them, deletes them from the cluster and uninstalls k3s. Take them out of the inventory afterwards, or `apply` adds them again. */
 export function removeNodes(cluster: Cluster, options: RemoveOptions): Promise<Result> {
   const types: OptionTypes<RemoveOptions> = {
     confirm: ['a function'],
     hosts: ['a list of at least one string'],
     gone: 'a boolean',
+    volumesTo: 'a string',
     deleteVolumes: 'a boolean',
     clusterName: 'a string',
   };

@@ -56,10 +56,11 @@ export const features: Readonly<Record<string, Feature>> = {
   'day-2': {
     pages: ['day-2', 'history'],
     tests: [
-      ...inUp('day2', 'topologies', 'agents-only', 'status-and-drift', 'volumes', 'health', 'lost-machines'),
+      ...inUp('day2', 'topologies', 'agents-only', 'status-and-drift', 'health', 'lost-machines'),
       ...inK3s('checkout', 'health', 'history', 'removal', 'status'),
     ],
   },
+  volumes: { pages: ['volumes'], tests: [...inUp('volumes', 'volume-move'), ...inK3s('volumes')] },
   changes: {
     pages: ['cluster-changes'],
     tests: [...inUp('config-change', 'takes-effect', 'starts'), ...inK3s('planner', 'rollout')],

@@ -53,6 +53,7 @@ const folders = [
   'k3s/facts',
   'k3s/inventory',
   'k3s/settings',
+  'k3s/volumes/rules',
   'k3s/restore/rules',
   'k3s/registries/rules',
   'k3s/network/rules',

@@ -31,6 +31,8 @@ const handled: Readonly<Record<string, string>> = {
   ps: 'kill-tree',
   python3: 'test-copy',
   ss: 'preflight',
+  // k3s unpacks one.
+  tar: 'stream',
   wget: 'download-script download-source stop-container',
 };
 

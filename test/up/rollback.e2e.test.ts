@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { recordPath } from '../../src/k3s/workloads/facts/rollout-record.ts';
 import { k3sArtifacts, realReleases, testedReleases } from '../fleet/k3s-artifacts.ts';
+import { moved } from '../k3s/volumes/objects.ts';
 import { errorsOf } from './fleet-cli.ts';
 import { clusterNodes, type Lab, notedToken, on, restartServers, startLab, withOneLogin } from './lab.ts';
 import { onTerminal } from './terminal.ts';
@@ -33,6 +34,9 @@ describe.skipIf(realReleases() !== undefined)('a server on SQLite and an agent, 
     lab = await startLab({ servers: 1, agents: 1, vars });
     await lab.cli.up({ args: ['--limit', 'server-1'] });
     await on(lab, 'server-1', 'k3s kubectl create namespace made-before');
+    // The snapshot has a volume on a node from which it has moved since.
+    await on(lab, 'server-1', `k3s kubectl create --validate=false -f - <<'END'\n${moved.to}\nEND`);
+    await on(lab, 'agent-1', `mkdir -p ${moved.path}`);
     await lab.nodes.writeInventory({ k3s_version: next });
     await lab.cli.up();
     await withOneLogin(lab, ['server-1'], () => lab.cli.run(['rotate', 'token', '--yes'], { expect: 0 }));
@@ -100,6 +104,7 @@ describe.skipIf(realReleases() !== undefined)('a server on SQLite and an agent, 
       expect(before).toMatch(loss);
     expect(before).not.toContain('error[');
     expect(await state()).toEqual([old, old, 'made-before']);
+    expect(await on(lab, 'server-1', 'k3s kubectl get pv -o jsonpath={..values[0]}')).toBe('agent-1');
     expect(await on(lab, 'server-1', `ls ${newer} ${recordPath} ${server}/manifests/mine.yaml; true`)).toBe(
       `${server}/manifests/mine.yaml`,
     );

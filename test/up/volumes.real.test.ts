@@ -83,10 +83,11 @@ describe.skipIf(realReleases() === undefined)(
       await expectCleanStops(3);
     });
 
-    test('its node is removed only with --delete-volumes, and then it begins anew on another', async () => {
-      await kubectl('label node server-1 disk=ssd');
-      await lab.cli.run(['remove', 'agent-1', '--yes'], { expect: 64 });
+    test('its node stays while no other can run it, and after --delete-volumes it begins anew', async () => {
+      const refused = await lab.cli.run(['remove', 'agent-1', '--yes'], { expect: 64 });
+      expect(refused.stderr).toContain('VOLUME_NOT_MOVABLE');
       await expectCleanStops(3);
+      await kubectl('label node server-1 disk=ssd');
       await lab.cli.run(['remove', 'agent-1', '--delete-volumes', '--confirm', 'shop'], {
         expect: 0,
       });

@@ -29,7 +29,7 @@ export const operationCommands = [
     name: 'remove',
     summary: 'Remove hosts from the cluster and uninstall k3s there',
     details:
-      'For each host in turn: drains the node, deletes it, waits until its etcd member is gone, uninstalls k3s and reverts the ' +
+      'Moves the local volumes of the hosts to other nodes. Then, for each host in turn: drains the node, deletes it, waits until its etcd member is gone, uninstalls k3s and reverts the ' +
       'host preparation. Refuses to remove the last server, to lose etcd quorum, or to delete local volumes unasked. For a dead host, only its Node object is deleted.',
     arguments: [
       {
@@ -46,16 +46,21 @@ export const operationCommands = [
           'Remove nodes that are unreachable or not in the inventory. k3s stays installed on them.',
       },
       {
+        flags: '--volumes-to <host>',
+        description:
+          'Move the local volumes to this host. Default: nodes that have room and can run their pods.',
+      },
+      {
         flags: '--delete-volumes',
         description:
-          'Delete the local volumes of the hosts, with their claims. Asks for the name of the cluster.',
+          'Delete the local volumes of the hosts, with their claims, instead of moving them. Asks for the name of the cluster.',
       },
       confirm,
     ],
-    usual: ['inventory', 'gone', 'delete-volumes', 'check', 'yes'],
+    usual: ['inventory', 'gone', 'volumes-to', 'delete-volumes', 'check', 'yes'],
     without: ['limit'],
     examples: [
-      ['Drain and remove an agent', 'fleet remove agent3'],
+      ['Move the volumes of an agent, drain it and remove it', 'fleet remove agent3'],
       ['Delete the node of a machine that no longer exists', 'fleet remove --gone old-agent'],
     ],
   },
@@ -102,8 +107,9 @@ export const operationCommands = [
     name: 'repair',
     summary: 'Clean up after interrupted runs',
     details:
+      'Finishes or undoes the move of a volume, and binds a local volume to the only node that has its directory. ' +
       'Uncordons nodes that fleet cordoned, releases locks of dead runs, and removes their finished jobs and temporary files. ' +
-      '`up` does the same, but keeps partial uploads and resumes them.',
+      '`up` does the latter too, but keeps partial uploads and resumes them.',
     groups: changeGroups,
     usual: ['inventory', 'check', 'yes'],
     examples: [

@@ -14,6 +14,7 @@ export const remove: RunCommand = (invocation) => {
           ...options,
           hosts: invocation.arguments,
           gone: flags.has('gone'),
+          volumesTo: flags.text('volumesTo'),
           deleteVolumes: flags.has('deleteVolumes'),
         },
         context,

@@ -19,7 +19,13 @@ import { dryRunFact, evictionObstacles, podGroups } from '../workloads/evictions
 import type { OpenRollout } from '../workloads/facts/rollout-record.ts';
 import { withServingPods } from '../workloads/facts/serving-pods.ts';
 import { type WorkloadReading, workloadsFact } from '../workloads/facts/workloads.ts';
-import { lossesOfRemoval, movesOfRemoval, type Removal, warningOf } from '../workloads/forecast.ts';
+import {
+  afterMoves,
+  lossesOfRemoval,
+  movesOfRemoval,
+  type Removal,
+  warningOf,
+} from '../workloads/forecast.ts';
 import { titleOf, type WorkloadState, withoutSurge } from '../workloads/workload-state.ts';
 import { hasLeader, type Lease, withLease } from './controller-manager.ts';
 import { drainAction } from './drain-script.ts';
@@ -163,8 +169,9 @@ export function drainImpact(
   const check = impactCheck(
     { readings: askEach([server], drainedWorkloads(view)) },
     ({ readings }): Impact => {
-      const state = readings.get(server) ?? { unavailable: `${server} does not answer` };
-      if ('unavailable' in state) return { warnings: [workloadsUnreadable(state)] };
+      const reading = readings.get(server) ?? { unavailable: `${server} does not answer` };
+      if ('unavailable' in reading) return { warnings: [workloadsUnreadable(reading)] };
+      const state = afterMoves(reading, removal?.moves);
       const losses = removal === undefined ? [] : lossesOfRemoval(state, name, removal);
       const moved = removal === undefined ? [] : movesOfRemoval(state, name, removal);
       return {

@@ -79,11 +79,48 @@ const rotationSchema = Type.Object({
   on: Type.String(),
 });
 
-/** A restore may be part of a rollback, and suspends a rotation until `--back` returns to it. */
+const moveEndSchema = Type.Object({ host: Type.String(), node: Type.String() });
+
+/** The local volumes of one pod, on their way from one node to another. Their directories show the rest: see `endOfMove`. */
+const moveSchema = Type.Object({
+  format: Type.Integer({ enum: [1] }),
+  /**
+   * - `copying`: the pods may be evicted, and the PersistentVolumes are as they were.
+   * - `copied`: the copy is verified. The PersistentVolumes may exist only in this record.
+   * - `started`: a pod may have written to the new copy, and has not become ready.
+   * - `done`: the pods run on the new copy, and the old one may be partly deleted.
+   */
+  phase: oneOf('copying', 'copied', 'started', 'done'),
+  from: moveEndSchema,
+  to: moveEndSchema,
+  volumes: Type.Array(
+    Type.Object({
+      name: Type.String(),
+      /** `namespace/name`; empty for a retained volume without a claim. */
+      claim: Type.String(),
+      path: Type.String(),
+      /** The PersistentVolume for each end. As JSON text, because the guard would take a label on its own line for a field. */
+      from: Type.String(),
+      to: Type.String(),
+    }),
+  ),
+  /** The workloads that must be back before the old copy is deleted: `StatefulSet shop/db`. */
+  awaited: Type.Array(Type.String()),
+});
+
+/** PersistentVolumes, as JSON text, that are being created again for the nodes that have their directories. */
+const bindingSchema = Type.Object({
+  format: Type.Integer({ enum: [1] }),
+  volumes: Type.Array(Type.String()),
+});
+
+/** A move outlasts a restore, which changes no directory. A restore may be part of a rollback, and suspends a rotation until `--back` returns to it. */
 const operationSchema = Type.Object({
   restore: Type.Optional(restoreSchema),
   rollback: Type.Optional(rollbackSchema),
   rotation: Type.Optional(rotationSchema),
+  move: Type.Optional(moveSchema),
+  binding: Type.Optional(bindingSchema),
 });
 
 const serverSchema = Type.Object({
@@ -124,6 +161,7 @@ export type SharedRecord = Omit<ClusterRecord, 'format' | 'server'>;
 export type Operation = Static<typeof operationSchema>;
 export type RestoreRecord = Static<typeof restoreSchema>;
 export type RollbackRecord = Static<typeof rollbackSchema>;
+export type MoveRecord = Static<typeof moveSchema>;
 export type RotationRecord = Static<typeof rotationSchema>;
 
 export function unfinishedRollback({ rollback }: Operation): RollbackRecord | undefined {

@@ -9,6 +9,7 @@ import { clusterDataLost } from '../planner/error-codes.ts';
 import { twoClusters } from '../rules/error-codes.ts';
 import { clusterRecordPath, defaultDataFolder } from '../rules/paths.ts';
 import { recoverCall, recoverCommand } from '../rules/recovery-advice.ts';
+import { exampleMove, type MovedVolumes, moveText, oldCopyPath } from '../volumes/rules/move.ts';
 import { appliedText, type ComparedCommits, type Divergence, timesText } from './applied-commit.ts';
 import { commitText } from './history.ts';
 import { historyFormat, historyPath } from './history-file.ts';
@@ -162,6 +163,29 @@ export const rotationUnfinished = declareError('ROTATION_UNDER_WAY', {
     `fleet rotate ${of} is not finished, and not every node has the new ${newCredentials[of]}`,
   fix: ({ of }) => `Finish it first: \`fleet rotate ${of}\`. ${ifNodeIsLost}`,
   example: { of: 'token' },
+});
+
+export const moveUnfinished = declareError('VOLUME_MOVE_UNDER_WAY', {
+  explanation:
+    '`fleet remove` has begun to move local volumes to another node, and has not ended. Their data is safe, but their pods may be unable to start.',
+  message: (move: MovedVolumes) => `the move of ${moveText(move)} is not finished, so its pods may be down`,
+  fix: 'Run `fleet repair`, or the same `fleet remove`: each finishes or undoes it. Do not delete a claim that is Lost meanwhile.',
+  example: exampleMove,
+});
+
+export const bindingUnfinished = moveUnfinished.variant({
+  message:
+    'PersistentVolumes are being bound to the nodes that have their directories, so their pods may be down',
+  fix: 'Run `fleet repair`. Do not delete a claim that is Lost meanwhile.',
+});
+
+export const movedPodsNotReady = declareError('MOVED_PODS_NOT_READY', {
+  explanation:
+    'A pod has started on a moved volume, and may have written to it, but has not become ready. The volume stays on the new node, and the old node keeps its copy.',
+  message: ({ move, reason }: { move: MovedVolumes; reason?: string }) =>
+    `after the move of ${moveText(move)}, a pod has started there and has not become ready${reason ? ` (${reason})` : ''}; ${move.from.host} still has ${move.volumes.map(oldCopyPath).join(', ')}`,
+  fix: 'Repair the workload. When it is ready, run `fleet repair` or the same `fleet remove`, which deletes the old copy. To return to that copy instead, see docs/volumes.md#if-a-move-stops.',
+  example: { move: exampleMove },
 });
 
 export const caRotationInterrupted = declareError('CA_ROTATION_BROKEN_OFF', {

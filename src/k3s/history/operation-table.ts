@@ -10,11 +10,14 @@ import {
 import { twoClusters } from '../rules/error-codes.ts';
 import {
   allDatabasesLost,
+  bindingUnfinished,
   caRotationInterrupted,
   clusterReplaced,
   databaseLost,
   dataNotMounted,
   generationsDiverged,
+  movedPodsNotReady,
+  moveUnfinished,
   recordFormatNewer,
   recoveryUnfinished,
   resetPending,
@@ -38,8 +41,9 @@ export const activities = [
   'up',
   'start',
   'stop',
-  /** Also `reboot`, `rotate certs`, `repair` and the upgrade of the operating system. */
+  /** Also `reboot`, `rotate certs` and the upgrade of the operating system. */
   'restart',
+  'repair',
   'remove',
   /** `remove` of hosts that are unreachable or not Ready, which no operation could finish with. */
   'remove lost',
@@ -77,6 +81,8 @@ const meanwhile: Row = {
 const duringRotation: Row = { ...meanwhile, start: 'proceed', recover: 'precede' };
 const replacingData: Row = { restore: 'supersede', rollback: 'supersede', back: 'proceed' };
 const removing: Row = { remove: 'proceed', 'remove lost': 'proceed' };
+const unhindered: Row = Object.fromEntries(activities.map((activity) => [activity, 'proceed']));
+const endingMove: Row = { reset: 'supersede', remove: 'finish', repair: 'finish' };
 
 export const operationTable = {
   rollback: { ...meanwhile, rollback: 'finish' },
@@ -86,6 +92,17 @@ export const operationTable = {
   'rotate token': { ...duringRotation, 'rotate token': 'finish' },
   'rotate ca': { ...duringRotation, 'rotate ca': 'finish' },
   'rotate encryption-keys': { ...duringRotation, 'rotate encryption-keys': 'finish' },
+  move: {
+    ...meanwhile,
+    ...endingMove,
+    start: 'proceed',
+    restore: 'proceed',
+    rollback: 'proceed',
+    back: 'proceed',
+    recover: 'precede',
+  },
+  // The volumes are in use again, and it may take `up` to repair their workload.
+  'move started': { ...unhindered, ...endingMove },
   'newer record': always,
   'two clusters': { ...always, ...removing, start: 'proceed' },
   diverged: { ...always, recover: 'finish' },
@@ -104,7 +121,7 @@ export const operationTable = {
     recover: 'finish',
   },
   missing: {
-    ...Object.fromEntries(activities.map((activity) => [activity, 'proceed'])),
+    ...unhindered,
     ...replacingData,
     up: 'finish',
     recover: 'finish',
@@ -204,7 +221,7 @@ function operationConditions({
   observed,
   servers,
 }: ClusterIdentity): readonly Condition[] {
-  const { restore, rotation } = operation;
+  const { restore, rotation, move, binding } = operation;
   const rollback = unfinishedRollback(operation);
   const open: Condition[] = [];
   if (rollback !== undefined)
@@ -234,6 +251,15 @@ function operationConditions({
       name: `rotate ${rotation.of}`,
       problem: rotationUnfinished(rotation),
       operation: { name: `rotate ${rotation.of}`, phase: rotation.phase },
+    });
+  if (open.length > 0) return open;
+  if (binding !== undefined)
+    return [{ name: 'move', problem: bindingUnfinished(), operation: { name: 'repair', phase: 'binding' } }];
+  if (move !== undefined)
+    open.push({
+      name: move.phase === 'started' ? 'move started' : 'move',
+      problem: move.phase === 'started' ? movedPodsNotReady({ move }) : moveUnfinished(move),
+      operation: { name: `remove ${move.from.host}`, phase: move.phase },
     });
   return open;
 }

@@ -1,6 +1,7 @@
 import { type Host, OPERATION_INPUTS } from '../../engine/fleet.ts';
 import { asData } from '../../engine/tasks/as-data.ts';
 import type { RestorePlan } from '../restore/rules/restore-plan.ts';
+import type { PlannedMove } from '../volumes/rules/move.ts';
 import {
   type InputValues,
   inputReader,
@@ -46,6 +47,10 @@ export const operationInputs = {
   removed_nodes: listOf(),
   /** The PersistentVolumes whose directories are deleted with the hosts. */
   deleted_volumes: listOf(),
+  /** The volumes that move first, the name of the first volume of each move, and the server that directs the moves. */
+  volume_moves: sealed<readonly PlannedMove[]>(),
+  moved_volumes: listOf(),
+  mover: listOf(),
 
   /** The server that makes the new token, CAs or key. */
   rotate_on: optional(),
@@ -72,8 +77,18 @@ export const operationInputs = {
 export type OperationInputs = Partial<InputValues<typeof operationInputs>>;
 
 /** The extra variables that hand inputs to a playbook. */
-export function inputVariables({ restore_plan: plan, ...inputs }: OperationInputs): Record<string, unknown> {
-  return { [OPERATION_INPUTS]: { ...asData(inputs), restore_plan: plan && new Sealed(plan) } };
+export function inputVariables({
+  restore_plan: plan,
+  volume_moves: moves,
+  ...inputs
+}: OperationInputs): Record<string, unknown> {
+  return {
+    [OPERATION_INPUTS]: {
+      ...asData(inputs),
+      restore_plan: plan && new Sealed(plan),
+      volume_moves: moves && new Sealed(moves),
+    },
+  };
 }
 
 export type InputName = keyof typeof operationInputs;

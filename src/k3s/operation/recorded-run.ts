@@ -27,6 +27,8 @@ const activities: Readonly<Record<string, Activity>> = {
   start: 'start',
   stop: 'stop',
   remove: 'remove',
+  repair: 'repair',
+  'volume-move': 'repair',
   reset: 'reset',
   'rotate-ca': 'rotate ca',
   'rotate-encryption-keys': 'rotate encryption-keys',

@@ -229,7 +229,7 @@ export const etcdDisabledOnMember = declareError('ETCD_DROPPED', {
   message: ({ host }: { host: string }) =>
     `${host} is an etcd member, and disable-etcd would leave a dead member in the cluster`,
   fix: ({ host }) =>
-    `Take disable-etcd out of the settings of ${host}, and set it only for new servers. Converting a member needs fleet remove, and a host with local volumes also --delete-volumes.`,
+    `Take disable-etcd out of the settings of ${host}, and set it only for new servers. Converting a member needs fleet remove, which moves its local volumes to other nodes.`,
   example: { host: 'server3' },
 });
 

@@ -24,7 +24,8 @@ import { askConfigFiles } from '../node-view/host-settings.ts';
 import { nodeStep } from '../node-view/node-step.ts';
 import { askInstallation } from '../node-view/queries.ts';
 import { defaultDataFolder, uninstallPath } from '../rules/paths.ts';
-import { lostVolumes } from '../volumes/local-volumes.ts';
+import { isDirectoryOf, lostVolumes, movesFrom } from '../volumes/local-volumes.ts';
+import type { PlannedMove } from '../volumes/rules/move.ts';
 import { lostSnapshots } from './lost-snapshots.ts';
 
 export const k3sAbsentStep = nodeStep({
@@ -39,7 +40,8 @@ export const k3sAbsentStep = nodeStep({
     there: askStable(askInstallation(node).fact),
     ...askConfigFiles(askStable),
   }),
-  plan({ traces, there, ...files }, node, host) {
+  plan({ traces: found, there, ...files }, node, host) {
+    const traces = withoutMoved(found, movesFrom(host));
     const runtime = traces.hasOtherKubelet ? undefined : externalRuntimeOf(node, there, files);
     const places = uninstalledPlacesOf(node, host);
     const [first, ...rest] = absentActions(traces, places, uninstallExclusionsOf(node), runtime);
@@ -56,6 +58,16 @@ export const k3sAbsentStep = nodeStep({
     });
   },
 });
+
+/** A plan still sees the directories that the run moves first. One that is left all the same stays, as `deleteFiles` has not observed it. */
+function withoutMoved(traces: K3sTraces, moves: readonly PlannedMove[]): K3sTraces {
+  const moved = moves.flatMap(({ volumes }) => volumes);
+  return {
+    ...traces,
+    volumes: traces.volumes.filter((path) => !isDirectoryOf(moved, path)),
+    kept: traces.kept.filter(({ path }) => !isDirectoryOf(moved, path)),
+  };
+}
 
 /** The danger of removing k3s: lists the deleted and the kept files. Each volume has a danger of its own. */
 export function uninstallDanger(traces: K3sTraces, dataFolder: string): KnownDanger {

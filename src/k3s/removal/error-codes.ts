@@ -91,6 +91,23 @@ export const volumesOnHosts = deletionNotConfirmed.variant({
   },
 });
 
+/** --delete-volumes would take the volumes in use too. */
+export const directoriesNotMovable = deletionNotConfirmed.variant({
+  message: ({ hosts, directories }: { hosts: readonly string[]; directories: readonly string[] }) =>
+    `removing ${nameList(hosts, 12)} would delete ${nameList(directories, 12)}, which no volume of the local-path provisioner has on that node`,
+  fix: 'Look at what is in there, move it out of that directory or delete it, and run again: the other volumes then move.',
+  example: { hosts: ['node1'], directories: ['/var/lib/rancher/k3s/storage/pvc-7d1c_shop_old'] },
+});
+
+export const volumeTargetUnusable = declareError('VOLUME_TARGET', {
+  explanation:
+    'The host that is named for the volumes of a removal is not one that stays in the cluster, or they are to be deleted.',
+  message: ({ host, why }: { host: string; why: string }) => `${host} cannot take the volumes: ${why}`,
+  fix: 'Give --volumes-to one host that stays, by its name in the inventory, or leave it out.',
+  library: { fix: 'Set volumesTo to one host that stays, by its name in the inventory, or leave it out.' },
+  example: { host: 'node1', why: 'it is being removed' },
+});
+
 export const endpointLeaves = declareError('ENDPOINT_LEAVES', {
   explanation: 'The host that is being removed is the address at which nodes and clients reach the API.',
   message: ({ host }: { host: string }) =>

@@ -32,6 +32,7 @@ import { lastServerRemoved } from '../planner/error-codes.ts';
 import { membersAmong, whyNotRemoveNode, whyNotStop } from '../planner/may-server-stop.ts';
 import { leavingDropIn, unitName } from '../rules/paths.ts';
 import { quorumOf } from '../rules/quorum.ts';
+import { movesFrom } from '../volumes/local-volumes.ts';
 import { strandedVolumes } from '../volumes/stranded-volumes.ts';
 import { noRemainingServerAnswers, removalDeletesPods } from './error-codes.ts';
 
@@ -120,11 +121,17 @@ export const k3sNodeAbsentStep = k3sStep<typeof args, Observed>({
     if (bare === undefined) return refuseWith(noRemainingServerAnswers({ unreachable: [] }));
     const lost = bare.filter((pod) => pod.node === name);
     const [first = deletion[0], ...rest] = [...draining, ...stopping, ...deletion];
+    const moves = isOwn ? movesFrom(host) : [];
+    const movedVolumes = moves.flatMap(({ volumes }) => volumes.map(({ name }) => name));
     return change(removalReason(name, answering.nodes), [first, ...rest, ...leftTokens], {
       ...(lost.length === 0 ? {} : { warning: losesPods(name, lost), dangers: [podsLost(name, lost)] }),
       impact: [
-        ...drainImpact(node, name, answering.server, { leaving, drains: isOwn && draining.length > 0 }),
-        strandedVolumes([name], answering, 'dangers', inputOf(host, 'deleted_volumes')),
+        ...drainImpact(node, name, answering.server, {
+          leaving,
+          drains: isOwn && draining.length > 0,
+          moves,
+        }),
+        strandedVolumes([name], answering, 'dangers', [...inputOf(host, 'deleted_volumes'), ...movedVolumes]),
       ],
       after: {
         service:

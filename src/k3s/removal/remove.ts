@@ -1,36 +1,22 @@
 import { FleetError, usageError } from '../../core/errors.ts';
 import { count, oneLine } from '../../core/wording.ts';
 import type { Host } from '../../engine/fleet.ts';
-import { viewOf } from '../../engine/step.ts';
-import { type K3sNode, k3sNodes, nodeNamed } from '../../k3s/facts/nodes.ts';
+import { type K3sNode, nodeNamed } from '../../k3s/facts/nodes.ts';
 import { type Cluster, clusterName, requireServer } from '../../k3s/inventory/cluster.ts';
 import { settingsOf } from '../../k3s/inventory/settings.ts';
-import { type AgentToken, agentTokens } from '../facts/agent-tokens.ts';
-import { type NodeIdentity, nodeIdentity } from '../facts/node-identity.ts';
-import { serverIdentity } from '../facts/server-identity.ts';
-import { k3sTraces } from '../facts/traces.ts';
+import { conditionsOf } from '../history/operation-table.ts';
 import type { OperationInputs } from '../inventory/operation-inputs.ts';
 import { serverAt } from '../inventory/server-addresses.ts';
 import { tokensNotListed } from '../node/error-codes.ts';
-import { placesOf } from '../node/k3s-places.ts';
-import { hasAddressOf, ownersOf } from '../node/node-owner.ts';
-import { k3sNode, observedNodeName } from '../node-view/node.ts';
 import { admit } from '../operation/admit.ts';
-import { prepareClusterRun } from '../operation/cluster-run.ts';
+import { confirmPlaybook, prepareClusterRun } from '../operation/cluster-run.ts';
 import { note, type OperationContext, warn } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
-import { nodeViewOf, refuseLimit } from '../operation/loaded-cluster.ts';
+import { refuseLimit } from '../operation/loaded-cluster.ts';
 import type { PlaybookOptions } from '../operation/playbook-run.ts';
-import { queryHosts } from '../operation/query-hosts.ts';
 import { confirmAndApply, confirmByNameAndApply, type RunOutcome, succeeded } from '../operation/run.ts';
-import {
-  type ClusterIdentity,
-  hostsThatAre,
-  identifyCluster,
-  withLostDatabase,
-} from '../planner/cluster-identity.ts';
-import { type PinnedVolume, pinnedVolumes } from '../volumes/facts/pinned-volumes.ts';
-import { localVolumeText, volumesIn } from '../volumes/local-volumes.ts';
+import { moveInterrupted } from '../volumes/error-codes.ts';
+import { volumesIn } from '../volumes/local-volumes.ts';
 import { requireOwnNodes } from './claimed-nodes.ts';
 import {
   endpointLeaves,
@@ -40,17 +26,16 @@ import {
   noRemainingServerAnswers,
   removingAllServers,
   unreachableNodeReady,
-  volumesOnHosts,
 } from './error-codes.ts';
+import { planVolumes, targetsOf, type VolumeOptions } from './leaving-volumes.ts';
 import { credentialsWarning, tokensWithoutNode } from './left-credentials.ts';
+import { type Observed, observe } from './observe.ts';
 
-export interface RemoveOptions extends PlaybookOptions {
+export interface RemoveOptions extends PlaybookOptions, VolumeOptions {
   /** Hosts or groups of the inventory; with `gone` also names of Nodes that are not in it. */
   readonly hosts: readonly string[];
   /** Delete the Nodes of hosts that are unreachable or not in the inventory, even if they are Ready. */
   readonly gone?: boolean;
-  /** Delete the local volumes of the hosts, and their claims. It needs the name of the cluster. */
-  readonly deleteVolumes?: boolean;
 }
 
 export interface RemoveOutcome extends RunOutcome {
@@ -68,26 +53,39 @@ export async function removeNodes(
   const cluster = loaded.cluster();
   requireServer(cluster, 'fleet remove');
   const named = namedIn(options.hosts, loaded, cluster);
+  const targets = targetsOf(options, named.hosts, cluster);
   const observed = await observe(loaded, named.hosts, context);
   const areLost = observed.staying.length > 0 && !named.hosts.some(observed.isWorking);
   const activity = areLost ? 'remove lost' : 'remove';
   admit(activity, observed.identity);
   const { staying, leaving, unreachable, gone } = removalOf(named, cluster, observed, options.gone === true);
+  const mover = staying.slice(0, 1);
+  // What is left to move depends on how the open move ends. A lost host may be what it waits for.
+  if (
+    leaving.length > 0 &&
+    conditionsOf(observed.identity).some(({ name }) => name === 'move' || name === 'move started')
+  ) {
+    const first = {
+      command: 'remove',
+      playbook: 'volume-move',
+      inputs: { mover },
+      question: 'End the unfinished move first?',
+    };
+    const ended = await confirmPlaybook(loaded, first, options, context);
+    return options.dryRun || ended.status !== 'changed'
+      ? { ...ended, hosts: [] }
+      : removeNodes(loaded, options, context);
+  }
   const claims = leaving.map((host) => [host, nodeNamed(observed, observed.nodeNameOf(host) ?? '')] as const);
   await requireOwnNodes(loaded, new Map(claims), context);
-  const holders = leaving.filter((host) => observed.directoriesOf(host).length > 0);
-  const directories = holders.flatMap(observed.directoriesOf);
-  const deletesData = options.deleteVolumes === true && directories.length > 0;
-  if (directories.length > 0 && !deletesData) {
-    const problem = volumesOnHosts({
-      hosts: holders.map(({ name }) => name),
-      nodes: holders.flatMap((host) => observed.nodeNameOf(host) ?? []),
-      volumes: directories.map((directory) => localVolumeText(directory, observed.volumes)),
-      clusterName: await loaded.shownName(),
-    });
-    if (!options.dryRun) throw usageError(problem);
-    warn(context, problem);
-  }
+  const removedNodes = [...gone, ...leaving.flatMap((host) => observed.nodeNameOf(host) ?? [])];
+  const { moves, deleted } = await planVolumes(
+    loaded,
+    { leaving, targets, removedNodes },
+    observed,
+    options,
+    context,
+  );
   for (const host of unreachable) {
     const node = observed.nodeNameOf(host);
     note(
@@ -100,20 +98,27 @@ export async function removeNodes(
   const inputs: OperationInputs = {
     leaving: leaving.map(({ name }) => name),
     staying,
-    speaker: gone.length === 0 ? [] : staying.slice(0, 1),
+    speaker: gone.length === 0 ? [] : mover,
     gone,
-    removed_nodes: [...gone, ...leaving.flatMap((host) => observed.nodeNameOf(host) ?? [])],
-    deleted_volumes: holders.flatMap((host) =>
-      volumesIn(observed.directoriesOf(host), observed.ownNameOf(host), observed),
+    removed_nodes: removedNodes,
+    deleted_volumes: [...deleted].flatMap(([host, directories]) =>
+      volumesIn(directories, observed.ownNameOf(host), observed),
     ),
+    mover: moves.length === 0 ? [] : mover,
+    volume_moves: moves,
+    moved_volumes: moves.flatMap(({ volumes }) => volumes[0]?.name ?? []),
   };
   const playbook = { command: 'remove', playbook: 'remove', inputs, activity } as const;
   const run = await prepareClusterRun(loaded, playbook, options, context);
+  const directories = [...deleted.values()].flat();
+  const deletesData = options.deleteVolumes === true && directories.length > 0;
   const loss = `the data of ${count(directories.length, 'local volume')}`;
   const texts = { summary: `this removal deletes ${loss}`, question: `This deletes ${loss}.` };
   const outcome = await (deletesData
     ? confirmByNameAndApply(run, texts, options, context)
     : confirmAndApply({ ...run, mayDeleteData: false }, 'Remove them?', options, context));
+  if (moves.length > 0 && outcome.status === 'interrupted' && !options.dryRun)
+    warn(context, moveInterrupted());
   if (gone.length > 0 && succeeded(outcome)) warn(context, credentialsWarning(gone, observed.tokens ?? []));
   return { ...outcome, hosts: [...leaving, ...unreachable].map(({ name }) => name) };
 }
@@ -138,92 +143,6 @@ function namedIn(words: readonly string[], { fleet }: LoadedCluster, cluster: Cl
     if (found.length === 0) others.push(word);
   }
   return { hosts: [...hosts], others };
-}
-
-/** The state of the cluster before the removal. */
-interface Observed {
-  /** Servers that stay and whose API answers. */
-  readonly staying: readonly string[];
-  readonly nodes: readonly K3sNode[];
-  readonly tokens: readonly AgentToken[] | undefined;
-  readonly volumes: readonly PinnedVolume[] | undefined;
-  /** The local volumes that are deleted with k3s on a leaving host. */
-  readonly directoriesOf: (host: Host) => readonly string[];
-  /** Its node name, also if an interrupted removal has deleted the Node. */
-  readonly ownNameOf: (host: Host) => string;
-  /** Set for an unreachable host. */
-  readonly errorOf: (host: Host) => FleetError | undefined;
-  readonly nodeNameOf: (host: Host) => string | undefined;
-  readonly identity: ClusterIdentity;
-  /** Whether it is reachable and Ready, and as a server has the data of the cluster. */
-  readonly isWorking: (host: Host) => boolean;
-}
-
-async function observe(
-  loaded: LoadedCluster,
-  leaving: readonly Host[],
-  context: OperationContext,
-): Promise<Observed> {
-  const { servers } = loaded.cluster();
-  const hosts = await queryHosts(loaded, context, [...new Set([...servers, ...leaving])], (host) => ({
-    hostName: nodeIdentity(k3sNode(viewOf(host, loaded.fleet)).settings.k3sServerLocation),
-    api: servers.includes(host) ? k3sNodes : undefined,
-    tokens: servers.includes(host) ? agentTokens : undefined,
-    volumes: servers.includes(host) ? pinnedVolumes : undefined,
-    traces: leaving.includes(host) ? k3sTraces(placesOf(nodeViewOf(loaded, host))) : undefined,
-    identity: servers.includes(host) ? serverIdentity(nodeViewOf(loaded, host).settings) : undefined,
-  }));
-  const byHost = new Map(hosts.map((queried) => [queried.host, queried]));
-  const identity = identifyCluster(
-    new Map(servers.map((host) => [host.name, byHost.get(host)?.facts.identity])),
-  );
-  const stale = hostsThatAre(identity, 'stale');
-  const staying = hosts.flatMap(({ host, facts: { api, tokens, volumes } }) =>
-    api !== undefined && 'nodes' in api && !leaving.includes(host) && !stale.includes(host.name)
-      ? [{ name: host.name, nodes: api.nodes, tokens, volumes }]
-      : [],
-  );
-  const nodes = staying[0]?.nodes ?? [];
-  const nodeNameOf = (host: Host): string | undefined =>
-    nodeOf(host, loaded, nodes, byHost.get(host)?.facts.hostName);
-  const withoutData = [
-    ...hostsThatAre(identity, 'stale', 'unmounted'),
-    ...withLostDatabase(identity).map(({ host }) => host),
-  ];
-  return {
-    staying: staying.map(({ name }) => name),
-    nodes,
-    tokens: staying[0]?.tokens,
-    volumes: staying[0]?.volumes,
-    directoriesOf: (host) => byHost.get(host)?.facts.traces?.volumes ?? [],
-    ownNameOf: (host) => observedNodeName(nodeViewOf(loaded, host), byHost.get(host)?.facts.hostName),
-    errorOf: (host) => byHost.get(host)?.result.failed,
-    nodeNameOf,
-    identity,
-    isWorking: (host) =>
-      byHost.get(host)?.result.failed === undefined &&
-      !withoutData.includes(host.name) &&
-      nodes.some(({ name, ready }) => ready && name === nodeNameOf(host)),
-  };
-}
-
-/** Finds the Node by the host's own name, or, if the host is unreachable, by its inventory name or address. */
-function nodeOf(
-  host: Host,
-  loaded: LoadedCluster,
-  nodes: readonly K3sNode[],
-  reported: NodeIdentity | undefined,
-): string | undefined {
-  const view = viewOf(host, loaded.fleet);
-  const name = observedNodeName(k3sNode(view), reported);
-  const known = nodes.find((node) => node.name === name);
-  if (known !== undefined || reported !== undefined) return known?.name;
-  // Any kubelet can list this address in its Node.
-  return nodes.find(
-    (node) =>
-      hasAddressOf(node, view) &&
-      ownersOf(node, loaded.cluster().nodes, loaded.fleet).every((owner) => owner === host.name),
-  )?.name;
 }
 
 /** The hosts and Nodes to remove, grouped by how they are removed. */

@@ -20,7 +20,7 @@ import { k3sSetting } from '../node-view/written-settings.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import type { QueryResult } from '../operation/query-hosts.ts';
 import { type PinnedVolume, pinnedVolumes } from '../volumes/facts/pinned-volumes.ts';
-import { expectedVolumes, type LostVolume, lostAmong, missingPathFacts } from '../volumes/lost-volumes.ts';
+import { existingPathFacts, expectedVolumes, type LostVolume, lostAmong } from '../volumes/lost-volumes.ts';
 import { podReleased } from '../workloads/error-codes.ts';
 import { type ServedAddress, servedAddresses } from './facts/served-addresses.ts';
 import type { NodeStatus } from './node-status.ts';
@@ -109,7 +109,7 @@ export async function observeServices(
   if (volumes === undefined) return without('it has not listed the volumes');
   const nodeNames = new Map(known.statuses.map(({ host, node }) => [host, node]));
   const expected = expectedVolumes(volumes, known.nodes, nodeNames);
-  const missing = [...missingPathFacts(expected)].map(
+  const existing = [...existingPathFacts(expected)].map(
     async ([host, fact]) => [host, await reader.ask(host, fact)] as const,
   );
   return {
@@ -119,7 +119,7 @@ export async function observeServices(
       pods: notRunningIn(workloads, unreadyNodes(known)),
       addresses,
       dns: result.of(dnsState(setup)),
-      lostVolumes: lostAmong(expected, new Map(await Promise.all(missing))),
+      lostVolumes: lostAmong(expected, new Map(await Promise.all(existing))),
       secondNodes: secondNodes(loaded, known, volumes),
       exempt: firstServerOf(server).settings.workloadExempt,
     },

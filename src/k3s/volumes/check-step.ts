@@ -13,7 +13,7 @@ import { k3sNode, observedNodeName } from '../node-view/node.ts';
 import type { K3sNodeView } from '../node-view/node-view.ts';
 import { volumeDataMissing } from './error-codes.ts';
 import { type PinnedVolume, pinnedVolumes } from './facts/pinned-volumes.ts';
-import { expectedVolumes, type LostVolume, lostAmong, missingPathFacts } from './lost-volumes.ts';
+import { existingPathFacts, expectedVolumes, type LostVolume, lostAmong } from './lost-volumes.ts';
 
 const args = argumentsOf([], {});
 
@@ -22,7 +22,7 @@ interface Observed {
   readonly nodes?: K3sNodes;
   /** By host. */
   readonly identities?: ReadonlyMap<string, NodeIdentity | undefined>;
-  readonly missing?: ReadonlyMap<string, readonly string[] | undefined>;
+  readonly existing?: ReadonlyMap<string, readonly string[] | undefined>;
 }
 
 /** The result of `k3s_volumes`. */
@@ -54,16 +54,16 @@ export const k3sVolumesStep = k3sStep<typeof args, Observed>({
     } as Queries<Observed>;
   },
   followUp(observed, _args, host) {
-    const facts = missingPathFacts(expectedIn(observed, host));
+    const facts = existingPathFacts(expectedIn(observed, host));
     if (facts.size === 0) return undefined;
-    const missing = askEach([...facts.keys()], (name) => facts.get(name) as Fact<readonly string[]>);
-    return { missing: { ...missing, isContext: true, isStable: true } } as Queries<Observed>;
+    const existing = askEach([...facts.keys()], (name) => facts.get(name) as Fact<readonly string[]>);
+    return { existing: { ...existing, isContext: true, isStable: true } } as Queries<Observed>;
   },
   plan(observed, _args, host) {
     const { nodes } = observed;
     if (nodes !== undefined && ('unavailable' in nodes || observed.volumes === undefined))
       return unchanged('the API has not listed the volumes', { isUnchecked: true } satisfies VolumesState);
-    const volumes = lostAmong(expectedIn(observed, host), observed.missing ?? new Map());
+    const volumes = lostAmong(expectedIn(observed, host), observed.existing ?? new Map());
     if (volumes.length === 0) return unchanged('no local volume has lost its data');
     const result: VolumesState = { lostClaims: volumes.map(({ claim }) => claim) };
     return { ...unchangedBut('local volumes have lost their data', volumeDataMissing({ volumes })), result };

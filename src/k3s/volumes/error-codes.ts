@@ -1,7 +1,17 @@
 import { declareError } from '../../core/declare-error.ts';
 import { quote } from '../../core/shell.ts';
 import { count } from '../../core/wording.ts';
+import { moveUnfinished } from '../history/error-codes.ts';
 import type { LostVolume } from './lost-volumes.ts';
+import {
+  claimsText,
+  exampleMove,
+  type MovedVolume,
+  type MovedVolumes,
+  moveText,
+  newCopyPath,
+  type PlannedMove,
+} from './rules/move.ts';
 import { type StrandedVolume, volumeText } from './volume-text.ts';
 
 interface LostVolumes {
@@ -26,7 +36,7 @@ export const volumeDataMissing = declareError('VOLUME_DATA_MISSING', {
     ].join('\n'),
   fix: ({ volumes: [first] }) => {
     const [namespace = '', name = ''] = first?.claim.split('/') ?? [];
-    return `If the data still exists, bring back its node or disk, or copy it from a backup to that path. Only to begin with an empty volume, delete the claim on a server, and its pod in a second terminal: sudo k3s kubectl delete pvc -n ${quote(namespace)} ${quote(name)}`;
+    return `If the data still exists, bring back its node or disk, or copy it from a backup to that path. If another node has that directory, fleet repair binds the volume to it. Only to begin with an empty volume, delete the claim on a server, and its pod in a second terminal: sudo k3s kubectl delete pvc -n ${quote(namespace)} ${quote(name)}`;
   },
   example: {
     volumes: [
@@ -52,4 +62,150 @@ export const volumesUnknown = declareError('VOLUMES_UNKNOWN', {
     `the PersistentVolumes could not be listed, so some may be tied to ${nodes.join(', ')}`,
   fix: 'Check their node affinity on a server: sudo k3s kubectl describe persistentvolumes.',
   example: { nodes: ['node1'] },
+});
+
+type Claims = readonly Pick<MovedVolume, 'name' | 'claim'>[];
+
+export interface NoTarget {
+  readonly host: string;
+  readonly volumes: Claims;
+  readonly unfit: readonly { readonly host: string; readonly reason: string }[];
+}
+
+export const noTargetForVolumes = declareError('VOLUME_NOT_MOVABLE', {
+  explanation:
+    '`fleet remove` moves the local volumes of a host to other nodes, and cannot move these. Nothing was changed.',
+  message: ({ host, volumes, unfit }: NoTarget) =>
+    [
+      `no node can take ${claimsText(volumes)} from ${host}:`,
+      ...unfit.slice(0, maxListed).map(({ host, reason }) => `${host}: ${reason}`),
+      ...(unfit.length > maxListed ? [`and ${unfit.length - maxListed} more`] : []),
+    ].join('\n'),
+  fix: 'Remove one of these obstacles, or add a node with `fleet up`, and run again. To remove the host without a move, see docs/volumes.md#without-a-move.',
+  example: {
+    host: 'agent1',
+    volumes: exampleMove.volumes,
+    unfit: [{ host: 'agent2', reason: 'it is cordoned' }],
+  },
+});
+
+export interface Obstacle {
+  readonly host: string;
+  readonly volumes: Claims;
+  readonly cause: 'fixed' | 'down' | 'tolerant' | 'bare' | 'emptyDir' | 'ephemeral' | 'admission';
+  /** The path, node, workload or refusal that the cause is about. */
+  readonly subject: string;
+}
+
+function obstacleTexts({ host, cause, subject }: Obstacle): readonly [reason: string, fix: string] {
+  const texts = {
+    fixed: [
+      `${subject} is a link or a mount point, or has one in it`,
+      'Put its files into a plain directory at that path, and run again.',
+    ],
+    down: [
+      `the node ${subject} is not Ready, and its pods may still write`,
+      `End them with \`fleet stop --pods --limit ${host}\`, and run again.`,
+    ],
+    tolerant: [
+      `${subject} tolerates a cordon, so its pod would start again during the copy`,
+      'Scale it to 0, run again, and scale it up afterwards.',
+    ],
+    bare: [
+      `${subject} has no controller, so it would not come back`,
+      'Delete the pod, run again, and create it afterwards.',
+    ],
+    emptyDir: [
+      `${subject} has an emptyDir, and drain_delete_emptydir is off`,
+      'Save what you need of the emptyDir, set drain_delete_emptydir, and run again.',
+    ],
+    ephemeral: [
+      `it is an ephemeral volume of ${subject}, and ends with its pod`,
+      'Scale that workload to 0, run again, and scale it up afterwards.',
+    ],
+    admission: [
+      `the API would not let fleet create the PersistentVolume again: ${subject}`,
+      'Exempt the user system:admin from that policy, and run again.',
+    ],
+  } as const;
+  return texts[cause];
+}
+
+export const volumesNotMovable = noTargetForVolumes.variant({
+  message: (obstacle: Obstacle) =>
+    `${claimsText(obstacle.volumes)} cannot be moved from ${obstacle.host}: ${obstacleTexts(obstacle)[0]}`,
+  fix: (obstacle) => obstacleTexts(obstacle)[1],
+  example: { host: 'agent1', volumes: exampleMove.volumes, cause: 'bare', subject: 'Pod shop/debug' },
+});
+
+export const copyIsPlain = declareError('VOLUME_COPY_PLAIN', {
+  explanation:
+    'Only GNU tar keeps extended attributes, which include ACLs and capabilities, the holes of sparse files, and fractions of seconds in times. This is a warning.',
+  message: ({ withPlainTar, volumes }: Pick<PlannedMove, 'withPlainTar'> & { volumes: Claims }) =>
+    `the tar of ${withPlainTar.join(' and ')} cannot keep extended attributes and holes, so the copy of ${claimsText(volumes)} will have none`,
+  fix: 'If the application needs them, first install GNU tar there: the package tar.',
+  example: { withPlainTar: ['agent2'], volumes: exampleMove.volumes },
+});
+
+export const moveStopped = declareError('VOLUME_MOVE_STOPPED', {
+  explanation: 'A step in the move of a local volume cannot be taken. No copy of its data is deleted.',
+  message: ({ reason }: { reason: string }) => reason,
+  fix: 'Fix the reported cause. If `fleet status` names an unfinished move, run `fleet repair`.',
+  example: { reason: 'the PersistentVolume pvc-1f0c was changed meanwhile' },
+});
+
+export const moveUndone = declareError('VOLUME_NOT_MOVED', {
+  explanation: 'The move of a local volume has failed, and its host stays in the cluster.',
+  message: ({ move, reason, isBack }: { move: MovedVolumes; reason: string; isBack: boolean }) =>
+    `the move of ${moveText(move)} has failed${isBack ? `, and ${move.from.host} keeps the data and stays in the cluster` : ''}${reason && `: ${reason}`}`,
+  fix: 'Fix the reported cause and run again, or name another node with --volumes-to.',
+  library: {
+    fix: 'Fix the reported cause and call removeNodes again, or name another node in the option volumesTo.',
+  },
+  example: {
+    move: exampleMove,
+    reason: 'pod shop/db-0: the image postgres:15 cannot be pulled',
+    isBack: true,
+  },
+});
+
+export const moveNeedsHost = moveUnfinished.variant({
+  message: ({ move, host }: { move: MovedVolumes; host?: string }) =>
+    `the move of ${moveText(move)} cannot be finished or undone while ${host === undefined ? 'no API answers' : `${host} does not answer`}`,
+  fix: ({ host }) =>
+    `Bring ${host ?? 'the servers'} back, and run \`fleet repair\`.${host === undefined ? '' : ` Only if it is lost for good, first run \`fleet remove ${host}\`.`}`,
+  example: { move: exampleMove, host: 'agent2' },
+});
+
+export const moveInterrupted = moveUnfinished.variant({
+  message: 'the move of a volume may be unfinished, and its pods down',
+  fix: 'Run `fleet repair`, or the same `fleet remove`: each finishes or undoes it.',
+});
+
+export const newCopyLeft = declareError('VOLUME_COPY_LEFT', {
+  explanation:
+    'The move of a local volume has ended without one of its hosts, or without one of its copies. fleet has deleted nothing. This is a warning.',
+  message: ({ to, volumes }: MovedVolumes) =>
+    `${to.host} does not answer, and may keep an unfinished copy in ${volumes.map(newCopyPath).join(', ')}`,
+  fix: 'Delete it when the host is back. The next move to that host replaces it.',
+  example: exampleMove,
+});
+
+export const moveAbandoned = newCopyLeft.variant({
+  message: ({
+    move,
+    boundTo,
+    copies,
+  }: {
+    move: MovedVolumes;
+    boundTo: 'from' | 'to';
+    copies: readonly string[];
+  }) =>
+    `the move of ${moveText(move)} is given up, because a host or a copy is gone. The volumes are bound to ${move[boundTo].host}; ${copies.length === 0 ? 'no reachable host has a copy' : `there is ${copies.join(', ')}`}`,
+  fix: 'To use another copy, see docs/volumes.md#if-a-move-stops.',
+  example: {
+    move: exampleMove,
+    boundTo: 'to',
+    copies: ['/var/lib/rancher/k3s/storage/pvc-1f0c.fleet-old on agent1'],
+  },
 });

@@ -1,13 +1,15 @@
 import { posix } from 'node:path';
-import { sh } from '../../core/shell.ts';
-import { scaled } from '../../core/timeout-factor.ts';
 import { formatBytes } from '../../core/wording.ts';
 import { dangerSubject } from '../../engine/danger.ts';
-import { ask, askEach, type Fact } from '../../engine/fact.ts';
+import { ask, askEach } from '../../engine/fact.ts';
 import { type ImpactCheck, impactCheck } from '../../engine/impact.ts';
+import type { HostView } from '../../engine/step.ts';
 import type { K3sNode } from '../facts/nodes.ts';
+import { inputOf } from '../inventory/operation-inputs.ts';
 import type { K3sNodeView } from '../node-view/node-view.ts';
+import { directorySizes } from './facts/directories.ts';
 import { nodesOfVolume, type PinnedVolume, pinnedVolumes } from './facts/pinned-volumes.ts';
+import { claimText, type MovedVolume, type PlannedMove } from './rules/move.ts';
 
 /** The volumes that the local-path provisioner has made on a host. It names each directory `VOLUME_NAMESPACE_CLAIM`. */
 
@@ -24,9 +26,20 @@ export function localVolumeText(
 ): string {
   const volume = volumes.find(({ name }) => name === volumeNameOf(directory));
   const claim = volume?.claim || posix.basename(directory).split('_').slice(1).join('/');
-  const sizes = [volume?.capacity, usedBytes === undefined ? '' : `${formatBytes(usedBytes)} used`];
-  const size = sizes.filter(Boolean).join(', ');
-  return `${claim === '' ? `the volume ${directory}` : `the claim ${claim}`}${size && ` (${size})`}`;
+  return sizedClaimText({ name: directory, claim, capacity: volume?.capacity, usedBytes });
+}
+
+export function sizedClaimText(
+  volume: Pick<MovedVolume, 'name' | 'claim'> & {
+    readonly capacity?: string | undefined;
+    readonly usedBytes?: number | undefined;
+  },
+): string {
+  const { capacity, usedBytes } = volume;
+  const size = [capacity, usedBytes === undefined ? '' : `${formatBytes(usedBytes)} used`]
+    .filter(Boolean)
+    .join(', ');
+  return `${claimText(volume)}${size && ` (${size})`}`;
 }
 
 /**
@@ -44,21 +57,25 @@ export function volumesIn(
     .map(({ name }) => name);
 }
 
-/** Bytes by directory, of those that can be measured within 10 s. */
-function diskUsage(directories: readonly string[]): Fact<ReadonlyMap<string, number>> {
-  return {
-    key: `k3s:disk-usage:${JSON.stringify(directories)}`,
-    sh: sh`timeout ${scaled(10)} du -skx ${directories} 2> /dev/null; true`,
-    parse: ({ stdout }) =>
-      new Map([...stdout.matchAll(/^(\d+)\t(.+)$/gm)].map(([, kb, path = '']) => [path, Number(kb) * 1024])),
-    volatile: true,
-  };
+/** By its name, because a walk through a host's files reports paths with their links resolved. */
+export function isDirectoryOf(volumes: readonly MovedVolume[], directory: string): boolean {
+  return volumes.some(({ path }) => posix.basename(path) === posix.basename(directory));
+}
+
+/** @param volume the first of the move */
+export function plannedMove(host: HostView, volume: string | undefined): PlannedMove | undefined {
+  return inputOf(host, 'volume_moves')?.find(({ volumes }) => volumes[0]?.name === volume);
+}
+
+/** The moves that precede the removal of a host. */
+export function movesFrom(host: HostView): readonly PlannedMove[] {
+  return (inputOf(host, 'volume_moves') ?? []).filter(({ from }) => from.host === host.name);
 }
 
 /** One danger for each directory that is deleted. */
 export function lostVolumes(node: K3sNodeView, directories: readonly string[]): readonly ImpactCheck[] {
   if (directories.length === 0) return [];
-  const queries = { used: ask(diskUsage(directories)), lists: askEach(node.servers, pinnedVolumes) };
+  const queries = { used: ask(directorySizes(directories, 10)), lists: askEach(node.servers, pinnedVolumes) };
   return [
     impactCheck(queries, ({ used, lists }) => {
       const volumes = [...lists.values()].find((list) => list !== undefined);
@@ -66,7 +83,7 @@ export function lostVolumes(node: K3sNodeView, directories: readonly string[]): 
         dangers: directories.map((directory) => ({
           kind: 'removes',
           subject: dangerSubject('local-volume', directory),
-          what: `delete the data of ${localVolumeText(directory, volumes, used.get(directory))}`,
+          what: `delete the data of ${localVolumeText(directory, volumes, used.get(directory)?.usedBytes)}`,
         })),
       };
     }),

@@ -1,6 +1,6 @@
-import { sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
 import type { K3sNode } from '../facts/nodes.ts';
+import { existingPaths } from './facts/directories.ts';
 import { nodesOfVolume, type PinnedVolume } from './facts/pinned-volumes.ts';
 
 /** Finds the bound local volumes whose data is not where their pods look for it. */
@@ -35,28 +35,21 @@ export function expectedVolumes(
 }
 
 /** By host. */
-export function missingPathFacts(
+export function existingPathFacts(
   expected: readonly LostVolume[],
 ): ReadonlyMap<string, Fact<readonly string[]>> {
   const hosts = new Set(expected.flatMap(({ host }) => host ?? []));
   const pathsOn = (name: string): string[] =>
     expected.flatMap(({ host, path }) => (host === name ? path : []));
-  return new Map([...hosts].map((host) => [host, missingPaths(pathsOn(host))]));
+  return new Map([...hosts].map((host) => [host, existingPaths(pathsOn(host))]));
 }
 
-function missingPaths(paths: readonly string[]): Fact<readonly string[]> {
-  return {
-    key: `k3s:missing-paths:${JSON.stringify(paths)}`,
-    sh: sh`for path in ${paths}; do [ -e "$path" ] || printf '%s\\n' "$path"; done`,
-    parse: ({ stdout }) => stdout.split('\n'),
-    volatile: 'cluster',
-  };
-}
-
-/** @param missing the results of `missingPathFacts`. Nothing is known of a host without one */
+/** @param existing the results of `existingPathFacts`. Nothing is known of a host without one */
 export function lostAmong(
   expected: readonly LostVolume[],
-  missing: ReadonlyMap<string, readonly string[] | undefined>,
+  existing: ReadonlyMap<string, readonly string[] | undefined>,
 ): readonly LostVolume[] {
-  return expected.filter(({ host, path }) => host === undefined || missing.get(host)?.includes(path));
+  return expected.filter(
+    ({ host, path }) => host === undefined || existing.get(host)?.includes(path) === false,
+  );
 }

@@ -12,7 +12,7 @@ import { type StrandedVolume, volumeText } from './volume-text.ts';
  * Names the PersistentVolumes that no node can mount once these Nodes are deleted. Each has its own danger, so that an approved run
  * continues if one was deleted meanwhile.
  * @param as `warnings` if the plan cannot list the volumes
- * @param deleted PersistentVolumes that the run deletes
+ * @param deleted PersistentVolumes that the run deletes or moves
  */
 export function strandedVolumes(
   leaving: readonly string[],

@@ -1,10 +1,11 @@
 import type { Notice } from '../../engine/step.ts';
 import type { Forecast } from '../../engine/waves.ts';
+import type { MovedVolumes } from '../volumes/rules/move.ts';
 import type { Disruption } from './disruption.ts';
 import { sharedServiceInterrupted } from './error-codes.ts';
 import { hasOtherNode, isTiedToNode } from './placement.ts';
 import { surgingPod } from './surging-pod.ts';
-import { availablePods, titleOf, type Workload, type WorkloadState } from './workload-state.ts';
+import { availablePods, type Pod, titleOf, type Workload, type WorkloadState } from './workload-state.ts';
 
 /** What a plan says about workloads. It depends on where pods run, so it is a danger, which can make a saved plan stale, only for a removal. */
 
@@ -76,6 +77,25 @@ export interface Removal {
   readonly leaving: readonly string[];
   /** Their replicas are moved one at a time. */
   readonly drains: boolean;
+  /** The volumes that leave the node before its drain. */
+  readonly moves?: readonly MovedVolumes[];
+}
+
+/** For a plan: the pods of these volumes count as being on their new nodes. Their budgets still decide whether they can be evicted. */
+export function afterMoves(state: WorkloadState, moves: readonly MovedVolumes[] = []): WorkloadState {
+  const moveOf = ({ singleNodeClaims }: Pod): MovedVolumes | undefined =>
+    moves.find(({ volumes }) => volumes.some(({ claim }) => singleNodeClaims.includes(claim)));
+  return {
+    ...state,
+    workloads: state.workloads.map((one) => ({
+      ...one,
+      pods: one.pods.map((pod) => ({ ...pod, node: moveOf(pod)?.to.node ?? pod.node })),
+    })),
+    budgets: state.budgets.map((one) => ({
+      ...one,
+      pods: one.pods.map((pod) => (moveOf(pod) ? { ...pod, affinities: [] } : pod)),
+    })),
+  };
 }
 
 /** The workloads whose last replica leaves a node that is removed only after its replacement is ready. */

@@ -6,7 +6,10 @@ import type { Pod, PodHost, Workload, WorkloadState } from './workload-state.ts'
 const passingTaint = /^node\.kubernetes\.io\/(?:unschedulable|not-ready|unreachable)$/;
 
 /** Whether selectors, volumes and taints allow a pod on a node. Only the scheduler knows about resources and other pods. */
-export function fits(pod: Pod, node: PodHost): boolean {
+export function fits(
+  pod: Pick<Pod, 'nodeSelector' | 'affinities' | 'tolerations'>,
+  node: Pick<PodHost, 'name' | 'labels' | 'taints'>,
+): boolean {
   return (
     selects({ matchLabels: pod.nodeSelector }, node.labels) &&
     pod.affinities.every((terms) => selectsNode(terms, node)) &&

@@ -22,8 +22,8 @@ const volumeOn = (values: string[], more = {}) => ({
 });
 
 test.each([
-  ['both sizes', [volumeOn(['a1'])], new Map([[directory, 48e6]]), ' (10Gi, 48.0 MB used)'],
-  ['no API', undefined, new Map([[directory, 48e6]]), ' (48.0 MB used)'],
+  ['both sizes', [volumeOn(['a1'])], new Map([[directory, { usedBytes: 48e6 }]]), ' (10Gi, 48.0 MB used)'],
+  ['no API', undefined, new Map([[directory, { usedBytes: 48e6 }]]), ' (48.0 MB used)'],
   ['a slow disk', [volumeOn(['a1'])], new Map(), ' (10Gi)'],
 ])('each claim has a line in the plan: %s', async (_, lists, used, sizes) => {
   const node = k3sNode((await nodesOf({ agents: ['a1'] }))('a1'));

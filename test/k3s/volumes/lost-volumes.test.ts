@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { unreportedNode } from '../../../src/k3s/facts/nodes.ts';
 import { k3sVolumesStep } from '../../../src/k3s/volumes/check-step.ts';
 import { pinnedVolumes } from '../../../src/k3s/volumes/facts/pinned-volumes.ts';
-import { expectedVolumes, lostAmong, missingPathFacts } from '../../../src/k3s/volumes/lost-volumes.ts';
+import { existingPathFacts, expectedVolumes, lostAmong } from '../../../src/k3s/volumes/lost-volumes.ts';
 import { runIn } from '../../ansible/steps/here.ts';
 import { readFrom } from '../../kubernetes/api-with.ts';
 import { decided, nodesOf } from '../rules/inventory-of.ts';
@@ -42,10 +42,10 @@ test.each<[string, object, object[], object?, string?]>([
   const served = { '/api/v1/persistentvolumes': [{ metadata, spec, status: { phase } }] };
   const volumes = (await readFrom(served, pinnedVolumes)) ?? [];
   const expected = expectedVolumes(volumes, ['n1', 'other'].map(unreportedNode), new Map([['host-1', 'n1']]));
-  const missing = [...missingPathFacts(expected)].map(
+  const existing = [...existingPathFacts(expected)].map(
     ([host, fact]) => [host, fact.parse(runIn('dash', fact.sh))] as const,
   );
-  expect(lostAmong(expected, new Map(missing))).toEqual(result);
+  expect(lostAmong(expected, new Map(existing))).toEqual(result);
 });
 
 test.each([

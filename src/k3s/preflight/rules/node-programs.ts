@@ -1,5 +1,5 @@
 const coreutils = `base64 basename cat chmod chown cksum cp cut date dd df dirname env expr head id install ln ls mkdir mktemp mv od printenv
-readlink rm rmdir seq sha256sum sleep sort stat sync tail tee timeout touch tr true truncate uname wc`;
+readlink rm rmdir seq sha256sum sleep sort stat sync tail tee timeout touch tr true truncate uname uniq wc`;
 
 /** The programs that fleet's scripts and the install script of k3s need on every node, by package. BusyBox has all of them. */
 export const nodePrograms: Readonly<Record<string, readonly string[]>> = {

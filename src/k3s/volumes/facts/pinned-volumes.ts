@@ -1,7 +1,14 @@
 import type { ApiFact } from '../../../engine/fact.ts';
-import { type ApiObject, apiPath, type Metadata, type StringMap } from '../../../kubernetes/api-object.ts';
+import { apiPath } from '../../../kubernetes/api-object.ts';
 import type { K3sNode } from '../../facts/nodes.ts';
 import { type NodeSelectorTerm, selectsNode } from '../../rules/selectors.ts';
+import type { MovedVolume } from '../rules/move.ts';
+import {
+  isMadeByProvisioner,
+  manifestOf,
+  type VolumeManifest,
+  type VolumeObject,
+} from './volume-manifest.ts';
 
 /** A PersistentVolume that only some nodes can mount. */
 export interface PinnedVolume {
@@ -20,20 +27,16 @@ export interface PinnedVolume {
   readonly terms: readonly NodeSelectorTerm[];
   /** What must exist on its node. Absent for a volume of a driver, and for a path that the kubelet creates at its first use. */
   readonly dataPath?: string | undefined;
+  /** Only if the local-path provisioner has made it. */
+  readonly manifest?: VolumeManifest | undefined;
 }
 
-type VolumeObject = ApiObject<
-  {
-    readonly claimRef?: Partial<Metadata>;
-    readonly capacity?: StringMap;
-    readonly local?: { readonly path?: string };
-    readonly hostPath?: { readonly path?: string; readonly type?: string };
-    readonly nodeAffinity?: {
-      readonly required?: { readonly nodeSelectorTerms?: readonly NodeSelectorTerm[] };
-    };
-  },
-  { readonly phase?: string }
->;
+export interface ProvisionedVolume extends MovedVolume {
+  readonly capacity: string;
+  /** It has a claim, or is retained. Otherwise the provisioner is about to delete it. */
+  readonly isWanted: boolean;
+  readonly manifest: VolumeManifest;
+}
 
 /** `undefined` if the API does not answer. */
 export const pinnedVolumes: ApiFact<readonly PinnedVolume[] | undefined> = {
@@ -43,7 +46,8 @@ export const pinnedVolumes: ApiFact<readonly PinnedVolume[] | undefined> = {
   volatile: true,
 };
 
-function pinnedVolumeOf({ metadata, spec = {}, status = {} }: VolumeObject): PinnedVolume | undefined {
+function pinnedVolumeOf(object: VolumeObject): PinnedVolume | undefined {
+  const { metadata, spec = {}, status = {} } = object;
   const { claimRef, capacity, nodeAffinity, local, hostPath } = spec;
   const isProvisioned = metadata.annotations?.['pv.kubernetes.io/provisioned-by'] !== undefined;
   const terms = nodeAffinity?.required?.nodeSelectorTerms ?? [];
@@ -58,7 +62,16 @@ function pinnedVolumeOf({ metadata, spec = {}, status = {} }: VolumeObject): Pin
     isDeleted: metadata.deletionTimestamp !== undefined,
     terms,
     dataPath: local?.path ?? (isProvisioned || hostPath?.type === 'Directory' ? hostPath?.path : undefined),
+    manifest: isMadeByProvisioner(object) ? manifestOf(object) : undefined,
   };
+}
+
+export function provisionedAmong(volumes: readonly PinnedVolume[]): readonly ProvisionedVolume[] {
+  return volumes.flatMap(({ name, claim, capacity, dataPath: path, isReleased, manifest }) => {
+    if (path === undefined || manifest === undefined) return [];
+    const isWanted = !isReleased || manifest.spec.persistentVolumeReclaimPolicy === 'Retain';
+    return { name, claim: isReleased ? '' : claim, path, capacity, isWanted, manifest };
+  });
 }
 
 /** The names of the nodes that can mount a volume. @param others nodes that may have no Node object */

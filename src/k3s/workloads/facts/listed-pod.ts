@@ -61,7 +61,7 @@ export interface ListedPod
   readonly status: PodStatus | undefined;
 }
 
-interface PodSpec {
+export interface PodSpec {
   readonly nodeSelector?: StringMap;
   readonly tolerations?: readonly unknown[];
   readonly affinity?: {

@@ -13,7 +13,7 @@ const backoffResetS = 600;
 export interface Surroundings {
   /** By the clock of the server. */
   readonly nowS: number;
-  readonly nodes: ReadonlyMap<string, PodHost>;
+  readonly nodes: ReadonlyMap<string, Pick<PodHost, 'isReady'>>;
   /** Of PersistentVolumes, by `namespace/name` of their claim. */
   readonly volumeAffinities: ReadonlyMap<string, readonly NodeSelectorTerm[]>;
   /** The claims that many nodes may mount. */

@@ -43,10 +43,11 @@ export function stateOf(listed: ListedObjects, nowS: number, lastEvent: LastEven
     .filter((pod) => hasEnded(pod) && pod.failureReason !== '')
     .sort((a, b) => a.createdAtS - b.createdAtS);
   const live = listed.pods.filter((pod) => !hasEnded(pod));
+  const nodes = hostsOf(listed.nodes, ended);
   const around: Surroundings = {
     nowS,
     lastEvent,
-    nodes: hostsOf(listed.nodes, ended),
+    nodes,
     volumeAffinities: new Map(listed.volumeAffinities),
     sharedClaims: new Set(listed.sharedClaims),
   };
@@ -76,7 +77,7 @@ export function stateOf(listed: ListedObjects, nowS: number, lastEvent: LastEven
   ];
   const known = new Set(controllers.map(({ uid }) => uid));
   return {
-    nodes: around.nodes,
+    nodes,
     budgets: budgets.map(budgetOf),
     workloads: [
       ...controllers
