@@ -23,6 +23,7 @@ import { rolloutQueries } from './rollout-queries.ts';
 import { slowLink } from './slow-link.ts';
 import { startup } from './startup.ts';
 import { stepsOnOneHost } from './steps-on-one-host.ts';
+import { volumeMoves } from './volume-moves.ts';
 import { type Workbench, withWorkbench } from './workbench.ts';
 import { workloadPoll } from './workload-poll.ts';
 
@@ -89,6 +90,9 @@ async function measured(part: string, workbench: Workbench): Promise<void> {
     case 'outage':
       say(await outage(workbench, checkoutOf(values.checkout)));
       return;
+    case 'volumes':
+      say(await volumeMoves(workbench, rounds));
+      return;
     case 'poll':
       say(await workloadPoll(workbench, rounds));
       return;
@@ -110,7 +114,7 @@ async function measured(part: string, workbench: Workbench): Promise<void> {
       return;
     default:
       throw new Error(
-        `unknown part ${part}; the parts are install, slow-link, rollout, startup, steps, plan-cost, quiet, hosts, rerun, outage, poll, inventories, clusters, status-all`,
+        `unknown part ${part}; the parts are install, slow-link, rollout, startup, steps, plan-cost, quiet, hosts, rerun, outage, volumes, poll, inventories, clusters, status-all`,
       );
   }
 }
