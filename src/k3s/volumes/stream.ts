@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import { withSbin } from '../../ansible/facts/sbin.ts';
-import { raw, type ShellScript, sh } from '../../core/shell.ts';
+import { type ShellScript, sh } from '../../core/shell.ts';
 import type { Pipe } from '../../engine/action.ts';
 import type { Fact } from '../../engine/fact.ts';
 
@@ -30,11 +30,16 @@ tar --version 2> /dev/null; true`,
 }
 
 /** ACLs and capabilities are extended attributes too. An SELinux label has the categories of a pod on the old node. */
-const gnuFlags = raw(`--blocking-factor=256 --xattrs --xattrs-include='*' --xattrs-exclude=security.selinux`);
+const gnuFlags = [
+  '--blocking-factor=256',
+  '--xattrs',
+  '--xattrs-include=*',
+  '--xattrs-exclude=security.selinux',
+];
 
 /** Prints the archive. Sockets are left out. */
 function packScript({ dataFolder, path }: StreamEnd, isGnu: boolean): ShellScript {
-  const flags = isGnu ? sh`${gnuFlags} --format=posix --sparse` : [];
+  const flags = isGnu ? [...gnuFlags, '--format=posix', '--sparse'] : [];
   return sh`${withPrograms(dataFolder)}
 cd ${path} && tar -c -f - --numeric-owner ${flags} .`;
 }
@@ -45,7 +50,7 @@ cd ${path} && tar -c -f - --numeric-owner ${flags} .`;
  * provisioner gives the parent mode 0700.
  */
 function unpackScript({ dataFolder, path }: StreamEnd, isGnu: boolean): ShellScript {
-  const flags = isGnu ? sh`${gnuFlags} --read-full-records` : [];
+  const flags = isGnu ? [...gnuFlags, '--read-full-records'] : [];
   const parent = posix.dirname(path);
   return sh`${withPrograms(dataFolder)}
 ${labelFunction}
