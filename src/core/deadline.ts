@@ -1,5 +1,8 @@
 import { suspendedFromMs } from './awake-clock.ts';
 
+/** A timer with a longer delay fires at once. */
+const longestMs = 2 ** 31 - 1;
+
 /**
  * Calls `onMissed` after `ms`, unless the returned function is called first.
  *
@@ -10,12 +13,15 @@ import { suspendedFromMs } from './awake-clock.ts';
 export function startDeadline(ms: number, onMissed: () => void): () => void {
   let afterInput: NodeJS.Immediate | undefined;
   let startedAt = performance.now();
-  const timer = setTimeout(() => {
-    const lateMs = performance.now() - startedAt - ms;
-    startedAt = performance.now();
-    if (lateMs > suspendedFromMs) timer.refresh();
-    else afterInput = setImmediate(onMissed);
-  }, ms);
+  const timer = setTimeout(
+    () => {
+      const lateMs = performance.now() - startedAt - ms;
+      startedAt = performance.now();
+      if (lateMs > suspendedFromMs) timer.refresh();
+      else afterInput = setImmediate(onMissed);
+    },
+    Math.min(ms, longestMs),
+  );
   return () => {
     clearTimeout(timer);
     clearImmediate(afterInput);
