@@ -309,8 +309,10 @@ export interface Pipe {
   readonly kind: 'pipe';
   /** As in `Run`. */
   readonly what: string;
-  /** This script only reads. */
-  readonly from: { readonly host: string; readonly script: ShellScript };
+  /** A script that only reads, or data that the control node makes meanwhile. */
+  readonly from:
+    | { readonly host: string; readonly script: ShellScript }
+    | { readonly read: () => AsyncIterable<Buffer> };
   readonly to: { readonly host: string; readonly script: ShellScript };
   /** An estimate of the data that the scripts handle. The deadline grows with it. */
   readonly sizeBytes: number;

@@ -99,13 +99,14 @@ export async function performAlone(
         controlNode,
       );
     case 'pipe': {
-      const [from, to] = [sessionOf(action.from.host), sessionOf(action.to.host)];
-      for (const end of [from, to]) await locks.acquire(end);
+      const to = sessionOf(action.to.host);
+      if ('host' in action.from) await locks.acquire(sessionOf(action.from.host));
+      await locks.acquire(to);
       const ended = action.showsProgress
         ? () => {}
         : reportIfSlow(report, action, pipeDeadlineMs(action, deadlineMs));
       const piped = pipeBetween(action, {
-        from,
+        sessionOf,
         to,
         deadlineMs,
         signal,

@@ -1,5 +1,6 @@
 import { PassThrough } from 'node:stream';
 import { FleetError } from '../../core/errors.ts';
+import { writeChunk } from '../../core/write-chunk.ts';
 import type { Answer } from '../../ssh/connection.ts';
 import type { Pipe } from '../action.ts';
 import { commandExited } from '../error-codes.ts';
@@ -11,7 +12,7 @@ import { slowestBytesPerMs, throttledProgress } from '../transfer/upload.ts';
 type End = Pick<HostSession, 'host' | 'runBeside'>;
 
 interface Piping {
-  readonly from: End;
+  readonly sessionOf: (host: string) => End;
   readonly to: End;
   /** Excludes the time for the data. */
   readonly deadlineMs: number;
@@ -40,7 +41,7 @@ export async function pipeBetween(pipe: Pipe, piping: Piping): Promise<void> {
 
 /** @returns the result of the writer @throws the error of the reader, unless the writer has failed before */
 async function attempt(pipe: Pipe, piping: Piping, fence: Fence): Promise<Answer> {
-  const { from, to, signal } = piping;
+  const { to, signal } = piping;
   const deadlineMs = pipeDeadlineMs(pipe, piping.deadlineMs);
   const buffer = new PassThrough({ highWaterMark: bufferBytes });
   const writerEnded = new AbortController();
@@ -50,13 +51,21 @@ async function attempt(pipe: Pipe, piping: Piping, fence: Fence): Promise<Answer
     doneBytes += chunk.length;
     // The size is an estimate.
     if (pipe.showsProgress) report(Math.max(0, Math.min(doneBytes, pipe.sizeBytes - 1)));
-    if (buffer.destroyed || buffer.write(chunk)) return undefined;
-    return untilRoom(buffer);
+    return buffer.destroyed ? undefined : writeChunk(buffer, chunk);
   };
   let readerError: unknown;
-  const reading = from
-    .runBeside(pipe.from.script, { deadlineMs, onStdout, signal: writerEnded.signal })
-    .then((answer) => requireSuccess(pipe, from, answer))
+  const read = async (): Promise<void> => {
+    if ('host' in pipe.from) {
+      const from = piping.sessionOf(pipe.from.host);
+      const options = { deadlineMs, onStdout, signal: writerEnded.signal };
+      return requireSuccess(pipe, from, await from.runBeside(pipe.from.script, options));
+    }
+    for await (const chunk of pipe.from.read()) {
+      if (writerEnded.signal.aborted) return;
+      await onStdout(chunk);
+    }
+  };
+  const reading = read()
     .catch((error: unknown) => {
       if (!writerEnded.signal.aborted) readerError = error;
     })
@@ -76,16 +85,6 @@ async function attempt(pipe: Pipe, piping: Piping, fence: Fence): Promise<Answer
     buffer.destroy();
     await reading;
   }
-}
-
-function untilRoom(buffer: PassThrough): Promise<void> {
-  return new Promise((resolve) => {
-    const onRoom = (): void => {
-      buffer.off('drain', onRoom).off('close', onRoom);
-      resolve();
-    };
-    buffer.on('drain', onRoom).on('close', onRoom);
-  });
 }
 
 function requireSuccess({ what }: Pipe, { host }: End, { code, stderr }: Answer): void {

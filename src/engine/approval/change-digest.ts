@@ -97,7 +97,7 @@ function fieldsOf(action: Action): unknown {
       if (action.does !== undefined) return ['run', action.does, action.host];
       return [action.kind, action.what, action.deadlineMs];
     case 'pipe':
-      return [action.kind, action.from.host, action.to.host];
+      return [action.kind, 'host' in action.from && action.from.host, action.to.host];
     case 'pause':
       return [action.kind, action.prompt === undefined && action.durationMs];
     default:

@@ -21,7 +21,7 @@ function piped(
   return pipeBetween(
     { kind: 'pipe', what: 'copy it', ...ends, sizeBytes: 1e9, showsProgress: true },
     {
-      from: from as never,
+      sessionOf: () => from as never,
       to: to as never,
       deadlineMs: 60_000,
       signal,
