@@ -59,18 +59,18 @@ async function exportsAsData(path: string): Promise<string> {
   }
 }
 
-/** The script of the page over all clusters is built here, because an installed fleet has no esbuild. */
-const prebuiltPageScript: Plugin = {
-  name: 'prebuilt-page-script',
+/** The scripts of the page over all clusters and of the thread for age are built here, because an installed fleet has no esbuild. */
+const prebuiltScripts: Plugin = {
+  name: 'prebuilt-scripts',
   setup: ({ onLoad }) => {
-    onLoad({ filter: /[\\/]clusters-page[\\/]bundled-script\.ts$/ }, async ({ path }) => {
+    onLoad({ filter: /[\\/](?:clusters-page|age-thread)[\\/]bundled-script\.ts$/ }, async ({ path }) => {
       const { bundledScript }: { bundledScript: () => string } = await import(pathToFileURL(path).href);
       return { contents: `export const bundledScript = () => ${JSON.stringify(bundledScript())};` };
     });
   },
 };
 
-/** The main build sees that script only as a string. */
+/** The main build sees the script of the page only as a string. It has the packages of the thread itself. */
 async function pageScriptFiles(): Promise<string[]> {
   const entryPoints = ['src/ui/clusters-page/browser-entry.ts'];
   const { metafile } = await build({
@@ -132,7 +132,7 @@ export async function bundle(dist: string): Promise<{ readonly files: number; re
     chunkNames: 'chunks/[name]-[hash]',
     metafile: true,
   } as const satisfies BuildOptions;
-  const plugins = [nativeBinding, listsAsData(), prebuiltPageScript];
+  const plugins = [nativeBinding, listsAsData(), prebuiltScripts];
   const { metafile: imports } = await build({ ...options, plugins, write: false });
   const { metafile } = await build({
     ...options,
@@ -148,5 +148,5 @@ export async function bundle(dist: string): Promise<{ readonly files: number; re
 
 /** Bundles a program that imports fleet's sources into one file, for machines without the project's packages. */
 export async function bundleProgram(entry: string, outfile: string): Promise<void> {
-  await build({ ...common, entryPoints: [entry], outfile, plugins: [nativeBinding, prebuiltPageScript] });
+  await build({ ...common, entryPoints: [entry], outfile, plugins: [nativeBinding, prebuiltScripts] });
 }

@@ -4,6 +4,7 @@ import { curlQuote } from '../../ansible/steps/download.ts';
 import { FleetError, usageError } from '../../core/errors.ts';
 import { Secret } from '../../core/secrets/secret.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
+import { writeChunk } from '../../core/write-chunk.ts';
 import type { HostSession } from '../../engine/hosts/host-session.ts';
 import type { Answer } from '../../ssh/connection.ts';
 import { k3sSetting, writtenSettings } from '../node-view/written-settings.ts';
@@ -18,7 +19,6 @@ import { s3Secret } from './facts/s3-secret.ts';
 import type { StoredSnapshot } from './facts/snapshots.ts';
 import type { ServerState } from './server-states.ts';
 import { serversWith } from './server-states.ts';
-import { writeChunk } from './write-chunk.ts';
 
 /** Where a snapshot is read from, on a server. */
 export interface SnapshotSource {
@@ -35,16 +35,16 @@ export interface SnapshotSource {
 /** The deadline for the transfer of a snapshot. */
 export const fetchDeadlineMs = 2 * 60 * 60 * 1000;
 
-/** Streams a snapshot to the control node, no faster than `consume` reads it. */
+/** Streams the output of a script to the control node, no faster than `consume` reads it. */
 export function readSource<Result>(
   session: Pick<HostSession, 'runBeside'>,
-  { read }: SnapshotSource,
+  { read, deadlineMs = fetchDeadlineMs }: { readonly read: ShellScript; readonly deadlineMs?: number },
   consume: (chunks: AsyncIterable<Buffer>) => Promise<Result>,
 ): Promise<[Answer, Result]> {
   const received = new PassThrough();
   return Promise.all([
     session
-      .runBeside(read, { deadlineMs: fetchDeadlineMs, onStdout: (chunk) => writeChunk(received, chunk) })
+      .runBeside(read, { deadlineMs, onStdout: (chunk) => writeChunk(received, chunk) })
       .finally(() => received.end()),
     consume(received),
   ]);

@@ -4,12 +4,12 @@ import { open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import type { Encrypter } from 'age-encryption';
 import { FleetError, usageError } from '../../core/errors.ts';
 import { replaceFile } from '../../core/local-system.ts';
 import { makeFolder } from '../../core/make-folder.ts';
 import type { ShellScript } from '../../core/shell.ts';
 import { whyFailed } from '../../core/system-failure.ts';
+import { writeChunk } from '../../core/write-chunk.ts';
 import { fileUnwritable } from '../../engine/actions/error-codes.ts';
 import { saveFile } from '../../engine/actions/save.ts';
 import type { HostSession } from '../../engine/hosts/host-session.ts';
@@ -17,8 +17,11 @@ import { admit } from '../operation/admit.ts';
 import { type OperationContext, warn } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import { withHostQueries } from '../operation/query-hosts.ts';
+import type { EncryptionKeys } from './age-thread/messages.ts';
+import { throughAge } from './age-thread/through-age.ts';
 import { fetchDeadlineMs, readSource, type SnapshotSource, sourceOf } from './download-source.ts';
 import {
+  noPassphraseForSnapshot,
   snapshotDamaged,
   snapshotDownloadDamaged,
   snapshotNameUnsafe,
@@ -30,7 +33,6 @@ import type { InspectedSnapshot } from './rules/snapshot-content.ts';
 import { isSqliteSnapshot } from './rules/sqlite-snapshot.ts';
 import { encryptedSuffix, sealFrom, sealToken, type TokenKeys, tokenFileBeside } from './sealed-token.ts';
 import { queryServers, refuseWithoutSnapshots } from './server-states.ts';
-import { writeChunk } from './write-chunk.ts';
 
 const partSuffix = '.part';
 
@@ -48,7 +50,7 @@ export async function downloadSnapshot(
   loaded: LoadedCluster,
   options: DownloadOptions,
   context: OperationContext,
-): Promise<{ readonly path: string; readonly tokenFile: string | undefined }> {
+): Promise<{ readonly path: string; readonly tokenFile: string | undefined; readonly isDamaged: boolean }> {
   const { name, directory = '.', encrypt = true } = options;
   const states = await queryServers(loaded, context);
   const { servers } = states;
@@ -59,7 +61,10 @@ export async function downloadSnapshot(
   const path = encrypt ? `${plainPath}${encryptedSuffix}` : plainPath;
   const tokens = options.withoutToken ? [] : knownTokens(holder, servers, at);
   // Ask for the passphrase before the long transfer.
-  const seal = encrypt || tokens.length > 0 ? await sealFrom(options, encrypt) : undefined;
+  const seal =
+    encrypt || tokens.length > 0
+      ? await sealFrom(options, encrypt ? noPassphraseForSnapshot() : undefined)
+      : undefined;
   makeFolder(directory, 0o700);
   // A killed download without encryption leaves plain text.
   await rm(`${plainPath}${partSuffix}`, { force: true }).catch(() => {});
@@ -71,13 +76,14 @@ export async function downloadSnapshot(
       context.signal,
     ),
   );
-  if (content.isDamaged) warn(context, snapshotDamaged({ snapshot: name, isSqlite: isSqliteSnapshot(name) }));
-  if (seal === undefined || tokens.length === 0) return { path, tokenFile: undefined };
+  const { isDamaged } = content;
+  if (isDamaged) warn(context, snapshotDamaged({ snapshot: name, isSqlite: isSqliteSnapshot(name) }));
+  if (seal === undefined || tokens.length === 0) return { path, tokenFile: undefined, isDamaged };
   const token = tokenThatOpens(content, tokens);
   if (token === undefined) throw new FleetError(snapshotTokenNotKept({ path }));
   const tokenFile = tokenFileBeside(path);
   await saveFile({ kind: 'save', path: tokenFile, content: await sealToken(token, seal), mode: '0600' });
-  return { path, tokenFile };
+  return { path, tokenFile, isDamaged };
 }
 
 /** Scripts pass on the names that a server reports. @throws FleetError SNAPSHOT_NAME */
@@ -96,7 +102,7 @@ type Session = Pick<HostSession, 'host' | 'runBeside'>;
 export async function fetchSnapshot(
   session: Session,
   from: SnapshotSource,
-  { name, path, seal }: { readonly name: string; readonly path: string; readonly seal?: Encrypter },
+  { name, path, seal }: { readonly name: string; readonly path: string; readonly seal?: EncryptionKeys },
   signal?: AbortSignal,
 ): Promise<InspectedSnapshot> {
   const temporary = `${path}${partSuffix}`;
@@ -117,7 +123,7 @@ export async function fetchSnapshot(
     }
     plain.end();
   }
-  const stored: AsyncIterable<Uint8Array> = (await seal?.encrypt(ReadableStream.from(plain))) ?? plain;
+  const stored: AsyncIterable<Uint8Array> = seal === undefined ? plain : throughAge(seal, plain);
   signal?.addEventListener('abort', discard);
   try {
     // The file of a killed run may have another mode.

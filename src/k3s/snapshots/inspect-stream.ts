@@ -2,9 +2,9 @@ import { createHash } from 'node:crypto';
 import { PassThrough, type Transform } from 'node:stream';
 import { finished } from 'node:stream/promises';
 import { createGunzip, createInflateRaw } from 'node:zlib';
+import { writeChunk } from '../../core/write-chunk.ts';
 import { contentIn, fragmentPattern, type InspectedSnapshot, isEmptied } from './rules/snapshot-content.ts';
 import { isSqliteSnapshot } from './rules/sqlite-snapshot.ts';
-import { writeChunk } from './write-chunk.ts';
 
 const checksumBytes = 32;
 /** More than the header of a zip entry, the end record of a zip file, or a fragment. */

@@ -4,6 +4,8 @@ import { fileChunks } from '../../core/file-chunks.ts';
 import { Secret } from '../../core/secrets/secret.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import { sourceUnreadable } from '../../engine/transfer/error-codes.ts';
+import { readSize } from '../../engine/transfer/local-file.ts';
+import { throughAge } from './age-thread/through-age.ts';
 import { encryptedSnapshotDamaged, noKeyForSnapshot } from './error-codes.ts';
 import { decryptWith, encryptedSuffix, type TokenKeys } from './sealed-token.ts';
 
@@ -45,13 +47,14 @@ export async function unlockSnapshot({
 }
 
 /**
- * The plain text of a snapshot, in chunks of 64 KiB.
+ * The plain text of a snapshot, or of another file of a backup.
  * @param key of an encrypted one
  * @throws FleetError SNAPSHOT_DAMAGED or FILE_UNREADABLE
  */
 export async function* readLocalSnapshot(path: string, key?: Secret): AsyncGenerator<Buffer> {
   try {
-    yield* key === undefined ? fileChunks(path) : decrypted(path, key);
+    if (key === undefined) yield* fileChunks(path);
+    else yield* throughAge({ fileKey: Buffer.from(key.reveal(), 'hex') }, fileChunks(path, readSize));
   } catch (cause) {
     if (key !== undefined && (cause as NodeJS.ErrnoException).syscall === undefined) throw damaged(path);
     throw new FleetError({
@@ -60,14 +63,6 @@ export async function* readLocalSnapshot(path: string, key?: Secret): AsyncGener
       cause,
     });
   }
-}
-
-async function* decrypted(path: string, key: Secret): AsyncGenerator<Buffer> {
-  const { Decrypter } = await import('age-encryption');
-  const decrypter = new Decrypter();
-  decrypter.addIdentity({ unwrapFileKey: () => Buffer.from(key.reveal(), 'hex') });
-  for await (const chunk of await decrypter.decrypt(ReadableStream.from(fileChunks(path))))
-    yield Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length);
 }
 
 async function firstChunk(chunks: AsyncIterable<Buffer>): Promise<Buffer> {

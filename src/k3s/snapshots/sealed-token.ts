@@ -1,9 +1,13 @@
-import type { Decrypter, Encrypter } from 'age-encryption';
+import { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
+import type { Decrypter } from 'age-encryption';
+import type { DeclaredProblem } from '../../core/declare-error.ts';
 import { usageError } from '../../core/errors.ts';
 import { readNamedFile } from '../../core/readable.ts';
 import { Secret } from '../../core/secrets/secret.ts';
+import type { EncryptionKeys } from './age-thread/messages.ts';
+import { throughAge } from './age-thread/through-age.ts';
 import {
-  noPassphraseForSnapshot,
   noPassphraseToDecrypt,
   noPassphraseToEncrypt,
   recipientInvalid,
@@ -35,31 +39,29 @@ export interface TokenKeys {
   readonly passphrase?: (file?: string) => Promise<Secret | undefined>;
 }
 
-/** @throws FleetError NO_PASSPHRASE, or for an invalid recipient */
+/** @param missing the error without a key @throws FleetError NO_PASSPHRASE, or for an invalid recipient */
 export async function sealFrom(
   { recipients = [], passphrase }: TokenKeys,
-  isForSnapshot = false,
-): Promise<Encrypter> {
-  const { Encrypter } = await import('age-encryption');
-  const encrypter = new Encrypter();
-  if (recipients.length === 0) {
-    const given = await passphrase?.();
-    if (given === undefined)
-      throw usageError(isForSnapshot ? noPassphraseForSnapshot() : noPassphraseToEncrypt());
-    encrypter.setPassphrase(given.reveal());
-  }
+  missing: DeclaredProblem = noPassphraseToEncrypt(),
+): Promise<EncryptionKeys> {
+  const { encrypterFor } = await import('./age-thread/encrypter.ts');
+  const keys = {
+    recipients,
+    passphrase: recipients.length === 0 ? (await passphrase?.())?.reveal() : undefined,
+  };
+  if (recipients.length === 0 && keys.passphrase === undefined) throw usageError(missing);
   try {
-    for (const recipient of recipients) encrypter.addRecipient(recipient);
+    encrypterFor(keys);
   } catch (cause) {
     throw usageError({ ...recipientInvalid(), cause });
   }
-  return encrypter;
+  return keys;
 }
 
 /** The token as an ASCII-armored age file, which `age --decrypt` can read too. */
-export async function sealToken(token: Secret, seal: Encrypter): Promise<string> {
+export async function sealToken(token: Secret, seal: EncryptionKeys): Promise<string> {
   const { armor } = await import('age-encryption');
-  return armor.encode(await seal.encrypt(`${token.reveal()}\n`));
+  return armor.encode(await buffer(throughAge(seal, Readable.from([Buffer.from(`${token.reveal()}\n`)]))));
 }
 
 /**

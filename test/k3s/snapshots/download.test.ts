@@ -15,6 +15,7 @@ import type { HostSession } from '../../../src/engine/hosts/host-session.ts';
 import { noFence } from '../../../src/engine/locks/fence.ts';
 import { deliverFile } from '../../../src/engine/transfer/delivery.ts';
 import { stagedBeside } from '../../../src/engine/transfer/upload-script.ts';
+import { encrypterFor } from '../../../src/k3s/snapshots/age-thread/encrypter.ts';
 import { fetchSnapshot, pathIn } from '../../../src/k3s/snapshots/download.ts';
 import { readSource, type SnapshotSource } from '../../../src/k3s/snapshots/download-source.ts';
 import { readLocalSnapshot, unlockSnapshot } from '../../../src/k3s/snapshots/local-snapshot.ts';
@@ -31,7 +32,7 @@ const snapshot = etcdSnapshot(randomBytes(300_000).toString('latin1'));
 const identity = await generateIdentity();
 const recipient = await identityToRecipient(identity);
 const seal = await sealFrom({ recipients: [recipient] });
-const encrypted = Buffer.from(await seal.encrypt(snapshot));
+const encrypted = Buffer.from(await encrypterFor(seal).encrypt(snapshot));
 
 function fileWith(content: string | Uint8Array, name = 'a.age'): string {
   const path = join(emptyFolder(), name);
@@ -74,8 +75,8 @@ describe('a download', () => {
     const part = join(folder, 'a.age.part');
     const download = new AbortController();
     const runBeside: typeof session.runBeside = async (_script, options) => {
-      await options?.onStdout?.(snapshot);
-      await vi.waitFor(() => expect(statSync(part).size).toBeGreaterThan(200_000));
+      await options?.onStdout?.(Buffer.concat([snapshot, snapshot, snapshot]));
+      await vi.waitFor(() => expect(statSync(part).size).toBeGreaterThan(200_000), 30_000);
       expect(readFileSync(part).includes(snapshot.subarray(1000, 1032))).toBe(false);
       download.abort();
       expect(readdirSync(folder)).toEqual([]);
@@ -120,7 +121,7 @@ describe('a download', () => {
 describe('an encrypted snapshot', () => {
   it('opens with its passphrase alone', async () => {
     const keys = (text: string): TokenKeys => ({ passphrase: async () => new Secret(text) });
-    const quick = await sealFrom(keys('right'));
+    const quick = encrypterFor(await sealFrom(keys('right')));
     quick.setScryptWorkFactor(4);
     const path = fileWith(await quick.encrypt(snapshot));
     expect(await opens(path, keys('right'))).toBe(true);
