@@ -7,6 +7,7 @@ import { availableParallelism, cpus, totalmem } from 'node:os';
 import { parseArgs } from 'node:util';
 import { repositoryRoot, runCommand } from '../test/fleet/docker.ts';
 import { realReleases } from '../test/fleet/k3s-artifacts.ts';
+import { backups } from './backups.ts';
 import { clusterSize } from './cluster-size.ts';
 import { clustersInWaves } from './clusters-in-waves.ts';
 import { statusOfClusters } from './clusters-status.ts';
@@ -93,6 +94,9 @@ async function measured(part: string, workbench: Workbench): Promise<void> {
     case 'volumes':
       say(await volumeMoves(workbench, rounds));
       return;
+    case 'backups':
+      say(await backups(workbench, rounds));
+      return;
     case 'poll':
       say(await workloadPoll(workbench, rounds));
       return;
@@ -114,7 +118,7 @@ async function measured(part: string, workbench: Workbench): Promise<void> {
       return;
     default:
       throw new Error(
-        `unknown part ${part}; the parts are install, slow-link, rollout, startup, steps, plan-cost, quiet, hosts, rerun, outage, volumes, poll, inventories, clusters, status-all`,
+        `unknown part ${part}; the parts are install, slow-link, rollout, startup, steps, plan-cost, quiet, hosts, rerun, outage, volumes, backups, poll, inventories, clusters, status-all`,
       );
   }
 }

@@ -9,14 +9,14 @@ import { measure, timeOf } from './measure.ts';
 import { runningCluster } from './running-cluster.ts';
 import type { Workbench } from './workbench.ts';
 
-const contents = {
+export const contents = {
   '2 GB in 8 files': 'head -c 2000000000 /dev/urandom | split -b 250000000',
   '100,000 files of 2 kB':
     'for d in $(seq 100); do mkdir $d; head -c 2000000 /dev/urandom | (cd $d; split -a 3 -b 2000); done',
 };
 
-/** The application notes when it ends and starts. Each agent has a pod without a controller, which stops the drain after the move. */
-const manifest = (image: string): string => `
+/** The application notes when it ends and starts. */
+export const statefulSet = (image: string): string => `
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {name: app}
@@ -35,7 +35,10 @@ spec:
   volumeClaimTemplates:
   - metadata: {name: data}
     spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 3Gi}}}
-${['agent-1', 'agent-2']
+`;
+
+/** Each agent has a pod without a controller, which stops the drain after the move. */
+const manifest = (image: string): string => `${statefulSet(image)}${['agent-1', 'agent-2']
   .map(
     (node) =>
       `---\n{apiVersion: v1, kind: Pod, metadata: {name: ${node}}, spec: {nodeName: ${node}, containers: [{name: main, image: "${image}", command: [sleep, 1d]}]}}`,

@@ -9,7 +9,9 @@
     - name: Cluster DNS
       k3s_dns:
       run_once: true
+      when: not lookup('input', 'only_joins')
     # Last, because the run ends with the names of the workloads that do not run. To wait for the add-ons, add `wait: true`.
     - name: Check k3s' own add-ons
       k3s_addons:
       run_once: true
+      when: not lookup('input', 'only_joins')

@@ -22,6 +22,7 @@
     - name: Check the local volumes
       k3s_volumes:
       run_once: true
+      when: not lookup('input', 'only_joins')
     # Unmanaged nodes are reported, or removed with `fleet up --prune`.
     - name: Nodes that are missing from the inventory
       k3s_strangers:
@@ -42,6 +43,7 @@
     - name: Objects of removed manifests
       k3s_removed_manifests:
       run_once: true
+      when: not lookup('input', 'only_joins')
 
 - name: Servers
   hosts: "{{ lookup('setting', 'server_group') }}"
@@ -72,6 +74,8 @@
       k3s_helm_charts:
       run_once: true
       tags: charts
+      when: not lookup('input', 'only_joins')
     - name: Objects of own manifests
       k3s_applied_manifests:
       run_once: true
+      when: not lookup('input', 'only_joins')

@@ -22,9 +22,9 @@ export function actionOf({ name }: Command): string {
 }
 
 export function findSubcommand(command: Command, word: string | undefined): Command | undefined {
-  // `snapshot list` runs too.
-  const action = command.name === 'snapshot' && word === 'list' ? 'ls' : word;
-  return command.subcommands.find((sub) => actionOf(sub) === action);
+  const named = (action: string | undefined) => command.subcommands.find((sub) => actionOf(sub) === action);
+  // `list` runs too.
+  return named(word) ?? (word === 'list' ? named('ls') : undefined);
 }
 
 /** Whether a command does nothing by itself, such as `snapshot`. */

@@ -23,6 +23,7 @@ import * as k3sAddons from '../k3s/addons/error-codes.ts';
 import * as k3sAirgap from '../k3s/airgap/error-codes.ts';
 import * as k3sAllSteps from '../k3s/all-steps/error-codes.ts';
 import * as k3sApiVip from '../k3s/api-vip/error-codes.ts';
+import * as k3sBackups from '../k3s/backups/error-codes.ts';
 import * as k3sCharts from '../k3s/charts/error-codes.ts';
 import * as k3sCheckout from '../k3s/checkout/error-codes.ts';
 import * as k3sDisk from '../k3s/disk/error-codes.ts';
@@ -99,6 +100,7 @@ const features = [
   k3sFacts,
   k3sHistory,
   k3sVolumes,
+  k3sBackups,
   k3sHost,
   k3sInventoryCharts,
   k3sInventory,

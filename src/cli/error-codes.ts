@@ -156,6 +156,7 @@ const wholeNumber = { takes: 'a whole number from 1', example: '20' };
 const machines = { takes: 'a number of machines', example: '3' };
 const valueForms = {
   forks: wholeNumber,
+  keep: { ...wholeNumber, example: '7' },
   'at-once': wholeNumber,
   servers: machines,
   agents: machines,

@@ -31,6 +31,7 @@ export const commandLoaders: Readonly<Record<string, () => Promise<RunCommand>>>
   rotate: async () => (await import('./commands/rotate.ts')).rotate,
   run: async () => (await import('./commands/run.ts')).run,
   show: async () => (await import('./commands/show.ts')).show,
+  backup: async () => (await import('./commands/backup.ts')).backup,
   snapshot: async () => (await import('./commands/snapshot.ts')).snapshot,
   start: async () => (await import('./commands/lifecycle.ts')).start,
   status: async () => (await import('./commands/status.ts')).status,

@@ -45,6 +45,8 @@ interface Presentation {
   readonly renderer?: Renderer;
   /** Prompts for the cluster name even with `--output json`. */
   readonly asksForName?: boolean;
+  /** The operation has to clean up after Ctrl-C, although it shows no run. */
+  readonly listensAtOnce?: boolean;
 }
 
 /** Connects an operation to this terminal: progress, plans, prompts and Ctrl-C. */
@@ -120,6 +122,7 @@ export async function operate<Result>(
       return '';
     }
   };
+  if (presentation.listensAtOnce) stopListening = listenForInterrupts(onInterrupt);
   try {
     return await operation({
       emit: (event) => {

@@ -47,7 +47,10 @@ export function restoreCommand(
 }
 
 /** The passphrase comes from --passphrase-file, from FLEET_SNAPSHOT_PASSPHRASE, or from the terminal. */
-export function tokenKeys({ flags, console }: Invocation): TokenKeys {
+export function tokenKeys(
+  { flags, console }: Invocation,
+  sealed = encryptsSnapshot({ flags }) ? 'snapshot' : 'token of the cluster',
+): TokenKeys {
   const read = async (sealedFile?: string): Promise<Secret | undefined> => {
     const file = flags.text('passphraseFile');
     const given =
@@ -58,9 +61,7 @@ export function tokenKeys({ flags, console }: Invocation): TokenKeys {
     if (!canAsk()) return undefined;
     if (sealedFile !== undefined) return new Secret(await askSecret(`Passphrase of ${sealedFile}`));
     for (;;) {
-      const typed = await askSecret(
-        `Passphrase for the ${encryptsSnapshot({ flags }) ? 'snapshot' : 'token of the cluster'}`,
-      );
+      const typed = await askSecret(`Passphrase for the ${sealed}`);
       if (typed !== '' && typed === (await askSecret('The same passphrase again'))) return new Secret(typed);
       console.note('The passphrases do not match, or are empty.');
     }

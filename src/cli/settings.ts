@@ -84,7 +84,7 @@ function secondsOf(name: SharedFlagName, text: string | undefined): number | und
   throw usageError(flagTimeMalformed({ name, value: text }));
 }
 
-export function countOf(name: 'forks' | 'at-once', text: string | undefined): number | undefined {
+export function countOf(name: 'forks' | 'at-once' | 'keep', text: string | undefined): number | undefined {
   if (text === undefined) return undefined;
   if (/^[1-9][0-9]{0,5}$/.test(text)) return Number(text);
   throw usageError(flagValueMalformed({ name, value: text }));

@@ -14,6 +14,12 @@ export function formatDeadline(ms: number): string {
   return seconds >= 60 && seconds % 60 === 0 ? `${seconds / 60}m` : `${seconds}s`;
 }
 
+/** `12s`, `26h 00m`, `3d`. */
+export function formatAge(ms: number): string {
+  const days = Math.floor(ms / 86_400_000);
+  return days < 3 ? formatDuration(ms) : `${days}d`;
+}
+
 function twoDigits(value: number): string {
   return String(value).padStart(2, '0');
 }

@@ -160,3 +160,13 @@ export function startOf(
   const [interpreter, ...options] = command;
   return [nameOf(interpreter), ...options, program, ...args];
 }
+
+/** Whether no process of this machine has the ID. */
+export function hasEnded(pid: number): boolean {
+  try {
+    process.kill(pid, 0);
+    return false;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'ESRCH';
+  }
+}

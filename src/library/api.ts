@@ -220,6 +220,8 @@ export interface Status {
   readonly warnings: readonly ErrorDetails[];
   /** The last entry of the history. */
   readonly lastChange?: HistoryEntry;
+  /** The last complete backup. Its path is on the machine that has saved it. */
+  readonly lastBackup?: Pick<Backup, 'createdAt' | 'path'>;
 }
 
 /** A run that has changed the cluster. */
@@ -263,6 +265,54 @@ export interface SaveSnapshotOptions extends OperationOptions {
 export interface SavedSnapshot {
   readonly name: string;
   readonly host: string;
+}
+
+export interface SaveBackupOptions extends OperationOptions {
+  /** It gets a directory for each cluster. */
+  readonly to: string;
+  /** Public age keys to encrypt for. Without them a passphrase is required. */
+  readonly recipients?: readonly string[];
+  readonly passphrase?: string;
+  /** After a complete backup, all but this many are deleted, except for the last copy of a claim. */
+  readonly keep?: number;
+}
+
+export interface Backup {
+  readonly path: string;
+  /** The name of its cluster's directory. */
+  readonly cluster: string;
+  readonly createdAt: Date;
+  readonly sizeBytes: number;
+  /** `NAMESPACE/NAME` of the claims that it has, that it should have had, and that it leaves out on purpose. */
+  readonly claims: readonly string[];
+  readonly failed: readonly string[];
+  readonly leftOut: readonly string[];
+  /** A file is missing or has another size. */
+  readonly isDamaged: boolean;
+}
+
+export interface BackupList {
+  /** Oldest first. */
+  readonly backups: readonly Backup[];
+  /** Backups that cannot be read. */
+  readonly errors: readonly ErrorDetails[];
+}
+
+export interface RestoreBackupOptions
+  extends Omit<ResetOptions, 'keepVolumes'>,
+    Pick<RestoreOptions, 'gone' | 'passphrase' | 'identityFile'> {
+  /** A backup, or a directory in which the newest of the cluster is taken. */
+  readonly path: string;
+  /** `NAMESPACE/NAME` of claims to restore although they have data. */
+  readonly claims?: readonly string[];
+}
+
+export interface RestoreBackupResult extends Result, Pick<RestoreResult, 'tokenFile'> {
+  /** No server had the data of the cluster, so the snapshot was restored. */
+  readonly wasReset: boolean;
+  readonly joinedHosts: readonly string[];
+  /** `setAside` is the directory on the host with what the volume had before. */
+  readonly volumes: readonly { readonly claim: string; readonly host: string; readonly setAside?: string }[];
 }
 
 export interface Snapshot {

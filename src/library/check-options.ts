@@ -21,6 +21,7 @@ const types = {
   'an object': isDict,
   'an AbortSignal': (value) => value instanceof AbortSignal,
   'a number above 0': (value) => typeof value === 'number' && value > 0 && Number.isFinite(value),
+  'a whole number from 1': (value) => Number.isSafeInteger(value) && Number(value) > 0,
   'a list of strings': isStrings,
   'a list of at least one string': (value) => Array.isArray(value) && value.length > 0 && isStrings(value),
   '"auto" or a list of strings': (value) => value === 'auto' || isStrings(value),

@@ -142,9 +142,3 @@ export const plainValueConverted = valueNotPlainData.variant({
   message: 'the result of plain() cannot be converted to a string',
   fix: 'Join the strings first, and pass the result to plain().',
 });
-
-export const snapshotNotListed = declareError('SNAPSHOT_NOT_LISTED', {
-  explanation: '`saveSnapshot` cannot return the name of the snapshot that it has saved.',
-  message: 'the snapshot was saved, but its server did not list it afterwards',
-  fix: 'List the snapshots to find its name.',
-});

@@ -1,5 +1,8 @@
 import { FleetError, usageError } from '../core/errors.ts';
 import { Redactor, Secret } from '../core/secrets/secret.ts';
+import { type Backup as FoundBackup, findBackups, summaryOf } from '../k3s/backups/folder.ts';
+import { restoreBackup as restoreFrom } from '../k3s/backups/restore.ts';
+import { saveBackup as saveTo } from '../k3s/backups/save.ts';
 import type { HistoryEntry as ReportedEntry } from '../k3s/history/history.ts';
 import { loadCluster as load } from '../k3s/load/load-cluster.ts';
 import { type OperationContext, unlessAborted, warn } from '../k3s/operation/context.ts';
@@ -10,6 +13,7 @@ import { removeNodes as remove } from '../k3s/removal/remove.ts';
 import { resetCluster } from '../k3s/removal/reset.ts';
 import { type RestoreOutcome, restoreSnapshot as restore } from '../k3s/restore/restore.ts';
 import { rollBackCluster } from '../k3s/rollback/rollback.ts';
+import { snapshotNotListed } from '../k3s/snapshots/error-codes.ts';
 import { listSnapshots as list } from '../k3s/snapshots/list.ts';
 import { saveSnapshot as save } from '../k3s/snapshots/save.ts';
 import { clusterHistory } from '../k3s/status/cluster-history.ts';
@@ -18,6 +22,8 @@ import { applyCluster, planChanges } from '../k3s/up/up.ts';
 import { upgradeCluster } from '../k3s/upgrade/upgrade.ts';
 import type {
   ApplyOptions,
+  Backup,
+  BackupList,
   Cluster,
   History,
   HistoryEntry,
@@ -30,11 +36,14 @@ import type {
   RecoverResult,
   RemoveOptions,
   ResetOptions,
+  RestoreBackupOptions,
+  RestoreBackupResult,
   RestoreOptions,
   RestoreResult,
   Result,
   RollbackOptions,
   RollbackResult,
+  SaveBackupOptions,
   SavedSnapshot,
   SaveSnapshotOptions,
   SnapshotList,
@@ -44,7 +53,7 @@ import type {
 } from './api.ts';
 import { call, detailsOf, planOf, publicError, requireSuccess } from './call.ts';
 import { checkOptions, type OptionTypes, requireWithinLimits } from './check-options.ts';
-import { clusterNotLoaded, snapshotNotListed } from './error-codes.ts';
+import { clusterNotLoaded } from './error-codes.ts';
 import { sourceOptions } from './inventory-source.ts';
 
 /** Keeps the inventory, with its secrets, out of the objects that users hold and may log. */
@@ -142,6 +151,9 @@ export function status(cluster: Cluster, options: StatusOptions = {}): Promise<S
       errors: [...observed.failures, ...report.errors].map((error) => detailsOf(error, loaded.options)),
       warnings: report.warnings.map((warning) => detailsOf(warning, loaded.options)),
       lastChange: report.lastChange && withDates(report.lastChange),
+      lastBackup: report.lastBackup
+        ? { ...report.lastBackup, createdAt: new Date(report.lastBackup.createdAt) }
+        : undefined,
     };
   });
 }
@@ -228,6 +240,54 @@ export function restoreSnapshot(cluster: Cluster, options: RestoreOptions): Prom
   return operate('restoreSnapshot', cluster, options, restoreTypes, async (loaded, context) =>
     restoreResultOf(await restore(loaded, { ...options, passphrase: passphraseOf(options) }, context)),
   );
+}
+
+/** Copies a snapshot, its token and all local-path volumes to this machine, encrypted. If a volume fails, the others are saved, and it rejects. */
+export function saveBackup(cluster: Cluster, options: SaveBackupOptions): Promise<Backup> {
+  const types: OptionTypes<SaveBackupOptions> = {
+    to: ['a string'],
+    recipients: 'a list of strings',
+    passphrase: 'a string',
+    keep: 'a whole number from 1',
+  };
+  return operate('saveBackup', cluster, options, types, async (loaded, context) => {
+    const own = { ...options, directory: options.to, passphrase: passphraseOf(options) };
+    return publicBackup(requireSuccess(await saveTo(loaded, own, context)).backup as FoundBackup);
+  });
+}
+
+/** The backups in a directory. It needs neither a key nor a cluster. */
+export async function listBackups(path: string): Promise<BackupList> {
+  return checked(() => {
+    checkOptions('listBackups', { path }, { path: ['a string'] });
+    const { backups, errors } = findBackups(path);
+    return {
+      backups: backups.toReversed().map(publicBackup),
+      errors: errors.map((error) => detailsOf(error, { sources: [], redactor: new Redactor() })),
+    };
+  });
+}
+
+function publicBackup(backup: FoundBackup): Backup {
+  return { ...summaryOf(backup), createdAt: new Date(backup.createdAt) };
+}
+
+/** Brings back what is lost: the cluster if no server has its data, its empty machines, and the volumes whose data is gone. */
+export function restoreBackup(cluster: Cluster, options: RestoreBackupOptions): Promise<RestoreBackupResult> {
+  const types: OptionTypes<RestoreBackupOptions> = {
+    ...resetTypes,
+    path: ['a string'],
+    gone: 'a list of strings',
+    claims: 'a list of strings',
+    passphrase: 'a string',
+    identityFile: 'a string',
+  };
+  return operate('restoreBackup', cluster, options, types, async (loaded, context) => {
+    const outcome = await restoreFrom(loaded, { ...options, passphrase: passphraseOf(options) }, context);
+    const { snapshot, joined = [], volumes = [] } = outcome.restored ?? {};
+    const wasReset = snapshot !== undefined;
+    return { ...resultOf(outcome), wasReset, joinedHosts: joined, volumes, tokenFile: snapshot?.tokenFile };
+  });
 }
 
 /** Undoes an upgrade: installs `k3s_version`, and restores the snapshot from before the cluster left it. All later changes are lost. */

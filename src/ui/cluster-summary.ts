@@ -24,6 +24,7 @@ export function clusterSummaryView(
     stateLine(cluster, palette),
     ...line('Not running', notRunning, 'For the causes: fleet status'),
     ...line('Still starting', starting, 'To wait: fleet status --wait'),
+    ...(cluster.isNew ? ['It has no backup yet: fleet backup save --to DIR'] : []),
     commandLine(cluster, readByKubectl),
   ].join('\n');
 }

@@ -1,5 +1,7 @@
+import { formatAge } from '../core/duration-text.ts';
 import { oneLine } from '../core/wording.ts';
 import { commitText, type HistoryEntry, timeText } from '../k3s/history/history.ts';
+import type { LastBackup } from '../k3s/status/last-backup.ts';
 import type { Table } from './table.ts';
 
 export const historyHead: readonly string[] = [
@@ -43,4 +45,9 @@ export function lastChangeLine({ serial, command, user, startedAt, outcome, git 
   return oneLine(
     `Last change: #${serial}, fleet ${command} by ${user} at ${timeText(startedAt)}${commit}, ${outcome}`,
   );
+}
+
+export function lastBackupLine(last: LastBackup | null, now: Date): string {
+  if (last === null) return 'Last backup: none. To save one: fleet backup save --to DIR';
+  return oneLine(`Last backup: ${formatAge(now.getTime() - Date.parse(last.createdAt))} ago, ${last.path}`);
 }

@@ -24,7 +24,7 @@ const commandHints: Hints = {
     'Use `fleet repair`: it uncordons nodes and releases locks after an interrupted run.',
   rollout: 'Use `fleet restart` or `fleet upgrade`; `fleet status --wait` waits for the result.',
   update: 'Use `fleet up` to apply the inventory, or `fleet upgrade` for another k3s version.',
-  'backup etcd-snapshot': 'Use `fleet snapshot save`.',
+  'etcd-snapshot': 'Use `fleet snapshot save`.',
   undo: 'Use `fleet rollback` for an upgrade, or `fleet snapshot restore`. A node whose change fails is rolled back automatically.',
   'config get-config get-kubeconfig context login':
     'Use `fleet kubeconfig` for the kubeconfig, or `fleet inventory` for variables.',

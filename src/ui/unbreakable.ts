@@ -21,7 +21,7 @@ const programs =
 /** `fleet` and `k3s` are also the subjects of sentences, so they begin a command only before one of these. */
 const subcommands: Readonly<Record<string, ReadonlySet<string>>> = {
   fleet:
-    words(`airgap certs check completion doc drift explain facts help history init inventory kubeconfig licenses ping
+    words(`airgap backup certs check completion doc drift explain facts help history init inventory kubeconfig licenses ping
     plan play reboot recover remove repair report reset restart rollback rotate run show snapshot start status stop try up upgrade validate worker`),
   k3s: words('certificate check-config crictl ctr etcd-snapshot kubectl secrets-encrypt token'),
 };

@@ -17,6 +17,7 @@ const folders = [
   'k3s/all-steps',
   'k3s/adhoc',
   'k3s/lifecycle',
+  'k3s/backups',
   'k3s/status',
   'k3s/removal',
   'k3s/rotation',

@@ -50,11 +50,11 @@ it('exports exactly this, for good', () => {
   );
   const values = Object.keys(library).sort();
   expect(values.join(' ')).toBe(
-    'FleetError apply history listSnapshots loadCluster plain plan recover removeNodes reset restoreSnapshot rollback saveSnapshot status upgrade',
+    'FleetError apply history listBackups listSnapshots loadCluster plain plan recover removeNodes reset restoreBackup restoreSnapshot rollback saveBackup saveSnapshot status upgrade',
   );
   expect(names.filter((name) => !values.includes(name)).join(' ')).toBe(
-    'ApplyOptions Cluster Confirm Danger FleetEvent History HistoryEntry Inventory LoadOptions NodeStatus OperationOptions Plan PlannedChange PlanOptions ' +
-      'RecoverOptions RecoverResult RemoveOptions ResetOptions RestoreOptions RestoreResult Result RollbackOptions RollbackResult SavedSnapshot SaveSnapshotOptions Snapshot SnapshotList Status ' +
+    'ApplyOptions Backup BackupList Cluster Confirm Danger FleetEvent History HistoryEntry Inventory LoadOptions NodeStatus OperationOptions Plan PlannedChange PlanOptions ' +
+      'RecoverOptions RecoverResult RemoveOptions ResetOptions RestoreBackupOptions RestoreBackupResult RestoreOptions RestoreResult Result RollbackOptions RollbackResult SaveBackupOptions SavedSnapshot SaveSnapshotOptions Snapshot SnapshotList Status ' +
       'StatusOptions UpgradeOptions ErrorDetails Plain PlainValue',
   );
 });

@@ -34,6 +34,7 @@ test('with --yes a new cluster is announced when it begins, and the last lines n
   expect(lines.trimEnd().split('\n').slice(3)).toEqual([
     'Untested in the pod network: no node has flannel.',
     `Cluster k3s-ansible is ready: k3s ${newer}, 2 nodes.`,
+    'It has no backup yet: fleet backup save --to DIR',
     expect.stringMatching(/^kubectl .*--context k3s-ansible get nodes$/),
   ]);
 });

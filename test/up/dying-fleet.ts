@@ -1,5 +1,5 @@
 /**
- * The command line, which kills itself with SIGKILL at one point in the move of volumes: FLEET_TEST_DIES_AT counts them from 0. There is a
+ * The command line, which kills itself with SIGKILL at one point in the move or restore of volumes: FLEET_TEST_DIES_AT counts them from 0. There is a
  * point before and after each action of the steps, and after each round of requests within a wait. It names the point on stderr.
  */
 import { writeSync } from 'node:fs';
@@ -11,6 +11,7 @@ import type { AnyStep } from '../../src/engine/step.ts';
 import { k3sVolumesBoundStep } from '../../src/k3s/volumes/bound-step.ts';
 import { k3sVolumesCopiedStep } from '../../src/k3s/volumes/move-step.ts';
 import { k3sVolumeMoveStep } from '../../src/k3s/volumes/open-move-step.ts';
+import { k3sVolumesRefilledStep } from '../../src/k3s/volumes/refill-step.ts';
 
 let left = Number(process.env.FLEET_TEST_DIES_AT);
 
@@ -36,7 +37,12 @@ function withPoints(action: Action): readonly Action[] {
   return [{ ...action, written }, after];
 }
 
-for (const step of [k3sVolumesCopiedStep, k3sVolumeMoveStep, k3sVolumesBoundStep] as AnyStep[]) {
+for (const step of [
+  k3sVolumesCopiedStep,
+  k3sVolumeMoveStep,
+  k3sVolumesBoundStep,
+  k3sVolumesRefilledStep,
+] as AnyStep[]) {
   const { plan } = step;
   step.plan = (...given) => {
     const planned = plan(...given);

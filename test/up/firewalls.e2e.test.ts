@@ -81,7 +81,9 @@ test('a closed API is a warning beside the kubectl line, but none behind a jump 
   const vars = { firewall_api_clients: ['192.0.2.0/24'] };
   await lab.nodes.writeInventory(vars);
   const { stderr } = await lab.cli.run(['up', '--yes'], { expect: 0 });
-  expect(stderr).toMatch(/warning\[API_NOT_REACHED\].*\n.*\nCluster .*\n(?:Still starting.*\n)?kubectl /);
+  expect(stderr).toMatch(
+    /warning\[API_NOT_REACHED\].*\n.*\nCluster .*\n(?:Still starting.*\n)?(?:It has no backup.*\n)?kubectl /,
+  );
   expect(await findings()).toMatchObject([
     {
       check: 'api-access',

@@ -50,6 +50,7 @@ const tellsEvents: ReadonlySet<string> = new Set([
   'play',
   'run',
   'snapshot restore',
+  'backup restore',
   'rotate',
 ]);
 

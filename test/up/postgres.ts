@@ -1,10 +1,11 @@
 /** PostgreSQL on a local-path volume of a real k3s, and a client outside the cluster that writes all the time. */
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
+import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as pause } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import { imageArchive } from '../fleet/image-archives.ts';
 import { provideProgram } from '../fleet/machine.ts';
 import type { FakeNode } from '../fleet/nodes.ts';
@@ -68,14 +69,47 @@ metadata: {name: db}
 spec: {type: NodePort, selector: {app: db}, ports: [{port: 5432, nodePort: ${nodePort}}]}
 `;
 
-function psqlArguments({ address }: FakeNode): string[] {
-  const connection = `host=${address} port=${nodePort} user=postgres connect_timeout=3 tcp_user_timeout=5000`;
-  return ['--no-psqlrc', '--quiet', '--no-align', '--tuples-only', connection];
+function connectionTo({ address }: FakeNode): string {
+  return `host=${address} port=${nodePort} user=postgres connect_timeout=3 tcp_user_timeout=5000`;
+}
+
+function psqlArguments(via: FakeNode): string[] {
+  return ['--no-psqlrc', '--quiet', '--no-align', '--tuples-only', connectionTo(via)];
 }
 
 export function query(via: FakeNode, sql: string): string {
   return execFileSync('psql', [...psqlArguments(via), '-c', sql], { encoding: 'utf8', stdio: 'pipe' }).trim();
 }
+
+/** pgbench, whose transfers keep four sums equal. A scale of 1 has 15 MB. */
+export const bank = {
+  async create(via: FakeNode, scale: number): Promise<void> {
+    await promisify(execFile)('pgbench', ['-i', '-I', 'dtGp', '-s', String(scale), connectionTo(via)]);
+  },
+  /** Ends by itself if the connection does. */
+  transfer(via: FakeNode): ChildProcess {
+    return spawn('pgbench', ['-n', '-c', '2', '-R', '400', '-T', '7200', connectionTo(via)], {
+      stdio: 'ignore',
+    });
+  },
+  /** @returns the number of transfers @throws unless the sums are equal, and the index has every account */
+  audit(via: FakeNode): number {
+    const sums = Object.entries({
+      accounts: 'abalance',
+      tellers: 'tbalance',
+      branches: 'bbalance',
+      history: 'delta',
+    }).map(([table, column]) => `(select coalesce(sum(${column}), 0) from pgbench_${table})`);
+    const indexed =
+      'set enable_seqscan = off; select count(aid) = max(aid) from pgbench_accounts where aid > 0';
+    const [transfers, ...found] = query(via, `select (select count(*) from pgbench_history), ${sums}`).split(
+      '|',
+    );
+    if (new Set(found).size !== 1 || query(via, indexed) !== 't')
+      throw new Error(`the database is broken: ${found}`);
+    return Number(transfers);
+  },
+};
 
 /** Inserts into the table `rows` over one connection, and connects again when that ends. */
 export class RowWriter {

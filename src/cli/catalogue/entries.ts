@@ -1,5 +1,6 @@
 import type { CamelCase, flagGroups, NameOf, SpellingOf } from '../flags.ts';
 import { airgapCommand } from './airgap.ts';
+import { backupCommand } from './backup.ts';
 import { clusterCommands } from './cluster.ts';
 import type { CatalogueEntry } from './entry.ts';
 import { commandsAboutFleet } from './fleet-itself.ts';
@@ -14,6 +15,7 @@ const definitions = [
   ...inventoryCommands,
   ...clusterCommands,
   ...operationCommands,
+  backupCommand,
   snapshotCommand,
   rotateCommand,
   airgapCommand,

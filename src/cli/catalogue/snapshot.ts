@@ -4,11 +4,23 @@ import { changeClusterGroups, changeGroups, confirm, readOnlyGroups } from './sh
 
 const name: Argument = { name: '<snapshot>', description: 'A name that `fleet snapshot ls` shows.' };
 
-const passphraseFile = {
+export const passphraseFile = {
   flags: '--passphrase-file <path>',
   description:
-    'A file with the passphrase of the token and of an encrypted snapshot. Default: FLEET_SNAPSHOT_PASSPHRASE, or a prompt.',
+    'A file with the passphrase of the encrypted files. Default: FLEET_SNAPSHOT_PASSPHRASE, or a prompt.',
   completes: 'file',
+} as const satisfies Flag;
+
+export const identity = {
+  flags: '--identity <path>',
+  description: 'The age identity file that decrypts the files, instead of a passphrase.',
+  completes: 'file',
+} as const satisfies Flag;
+
+export const recipient = {
+  flags: '--recipient <key>',
+  description: 'Encrypt for this age recipient (age1…) instead of with a passphrase.',
+  repeatable: true,
 } as const satisfies Flag;
 
 export const restoreFlags = [
@@ -26,11 +38,7 @@ export const restoreFlags = [
     completes: 'file',
   },
   passphraseFile,
-  {
-    flags: '--identity <path>',
-    description: 'The age identity file that decrypts the token and an encrypted snapshot.',
-    completes: 'file',
-  },
+  identity,
 ] as const satisfies readonly Flag[];
 
 const subcommands = [
@@ -76,11 +84,7 @@ const subcommands = [
           'Write the snapshot in plain text, which exposes its Secrets. The token stays encrypted.',
       },
       passphraseFile,
-      {
-        flags: '--recipient <key>',
-        description: 'Encrypt for this age recipient (age1…) instead of with a passphrase.',
-        repeatable: true,
-      },
+      recipient,
       {
         flags: '--without-token',
         description: 'Skip the token. Without it, the snapshot can be restored only on the same cluster.',

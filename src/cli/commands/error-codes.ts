@@ -117,10 +117,20 @@ export const nothingToRun = missingArgument.variant({
   fix: 'Write it after --: `fleet run server -- uptime`.',
 });
 
-export const snapshotOfAllClusters = flagUnknown.variant({
-  message: ({ subcommand }: { subcommand: string }) => `fleet snapshot ${subcommand} has no flag --all`,
+export const actionOfAllClusters = flagUnknown.variant({
+  message: ({ command }: { command: string }) => `fleet ${command} has no flag --all`,
   fix: 'Name one inventory with -i, and its cluster with --cluster if it has several.',
-  example: { subcommand: 'restore' },
+  example: { command: 'snapshot restore' },
+});
+
+export const backupTargetMissing = missingArgument.variant({
+  message: 'fleet backup save needs --to',
+  fix: 'Name a directory of this machine that is not on a disk of the cluster: --to /backup',
+});
+
+export const backupPathMissing = missingArgument.variant({
+  message: 'no backup was named',
+  fix: 'Name the directory that fleet backup save --to has got, or a backup in it.',
 });
 
 export const snapshotArgumentMissing = missingArgument.variant({

@@ -18,7 +18,7 @@ import { inventoryOptions, noticeContext } from '../options.ts';
 import { encryptsSnapshot, restoreCommand, restoreOptions, tokenKeys } from '../restore-flags.ts';
 import { showRestored } from '../show-restored.ts';
 import { actionNamed } from '../unknown-command.ts';
-import { snapshotArgumentMissing, snapshotOfAllClusters } from './error-codes.ts';
+import { actionOfAllClusters, snapshotArgumentMissing } from './error-codes.ts';
 
 const actions: Readonly<Record<string, RunCommand>> = {
   save,
@@ -34,7 +34,7 @@ const actions: Readonly<Record<string, RunCommand>> = {
 export const snapshot: RunCommand = async (invocation) => {
   const [name = ''] = invocation.arguments;
   if (invocation.settings.all && name !== 'save') {
-    throw usageError(snapshotOfAllClusters({ subcommand: name }));
+    throw usageError(actionOfAllClusters({ command: `snapshot ${name}` }));
   }
   return actionNamed('snapshot', actions, name)(invocation);
 };

@@ -8,7 +8,7 @@ import { lacksK3s } from '../../k3s/status/node-status.ts';
 import { isNotInstalled } from '../../k3s/status/problems.ts';
 import { type ClusterStatus, clusterStatus, statusDialTimeoutMs } from '../../k3s/status/status.ts';
 import { defaultStatusWaitMs } from '../../k3s/status/wait.ts';
-import { lastChangeLine } from '../../ui/history-table.ts';
+import { lastBackupLine, lastChangeLine } from '../../ui/history-table.ts';
 import { servicesText } from '../../ui/status-services.ts';
 import { statusTable } from '../../ui/status-table.ts';
 import type { RunCommand } from '../command.ts';
@@ -72,7 +72,12 @@ function printStatus(console: Console, { report, observed, isDriftKnown }: Clust
   console.table(statusTable(report.nodes));
   const below = hasNoCluster ? '' : servicesText(observed, console.outPalette);
   if (below !== '') console.result(`\n${below}`);
-  if (report.lastChange !== undefined) console.result(`\n${lastChangeLine(report.lastChange)}`);
+  const { lastChange, lastBackup } = report;
+  const last = [
+    ...(lastBackup === undefined ? [] : [lastBackupLine(lastBackup, new Date())]),
+    ...(lastChange === undefined ? [] : [lastChangeLine(lastChange)]),
+  ];
+  if (last.length > 0) console.result(`\n${last.join('\n')}`);
   // The advice of an error about the data comes first.
   const advice = observed.dataErrors?.length ? '' : ': run fleet up';
   if (withoutK3s.length > 0) remark(`k3s is not installed on ${nameList(withoutK3s)}${advice}.`);

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { readFileSync, readlinkSync } from 'node:fs';
 import { hostname, networkInterfaces, uptime } from 'node:os';
-import { userName } from '../../core/local-system.ts';
+import { hasEnded, userName } from '../../core/local-system.ts';
 import { orElse } from '../../core/or-else.ts';
 
 /** How a lock names a run of this process. Earlier releases read and write the same line. */
@@ -58,11 +58,5 @@ export function runIdOf(owner: string): string {
 /** Whether a lock's owner was a process of this machine that has ended. Its lock is taken over at once. */
 export function isDead(owner: string): boolean {
   const [, pid, id = ''] = /process (\d+) of ([0-9a-f]{12}),/.exec(owner) ?? [];
-  if (!machineIds().includes(id)) return false;
-  try {
-    process.kill(Number(pid), 0);
-    return false;
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code === 'ESRCH';
-  }
+  return machineIds().includes(id) && hasEnded(Number(pid));
 }

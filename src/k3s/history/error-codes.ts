@@ -245,9 +245,9 @@ export const dataNotMounted = declareError('DATA_NOT_MOUNTED', {
 
 export const allDatabasesLost = clusterDataLost.variant({
   message: (details: Places) => `${missingText(details)}, and no other server has the data of the cluster`,
-  fix: 'Check that the right disks are mounted. If the data is lost, choose a snapshot in fleet snapshot ls or a file, and run `fleet snapshot restore NAME`. Without a snapshot the objects are lost. To begin anew, and keep the directories of the local volumes: fleet reset --keep-volumes, then fleet up; see docs/recovery.md.',
+  fix: 'Check that the right disks are mounted. If the data is lost, choose a snapshot in fleet snapshot ls or a file, and run `fleet snapshot restore NAME`. With a backup, `fleet backup restore DIR` also brings back lost volumes. Without either the objects are lost. To begin anew, and keep the directories of the local volumes: fleet reset --keep-volumes, then fleet up; see docs/recovery.md.',
   library: {
-    fix: 'Check that the right disks are mounted. If the data is lost, call restoreSnapshot. Without a snapshot, call reset with the option keepVolumes, then apply; see docs/recovery.md.',
+    fix: 'Check that the right disks are mounted. If the data is lost, call restoreSnapshot or restoreBackup. Without either, call reset with the option keepVolumes, then apply; see docs/recovery.md.',
   },
   example: examplePlaces,
 });

@@ -8,8 +8,8 @@ import { splitAssignment } from '../systemd/env-file.ts';
 import { entryProblem, firstErrors, listErrors } from './entry-problems.ts';
 import {
   assignmentMalformed,
-  exemptWorkloadMalformed,
   maintenanceWindowMalformed,
+  namespacedNameMalformed,
   pauseMalformed,
   pauseWithoutCanary,
 } from './error-codes.ts';
@@ -34,8 +34,11 @@ export function entryErrors(host: Host, name: string): readonly FleetError[] {
     case 'maintenance_window':
       return listErrors(host, name, windowProblem);
     case 'workload_exempt':
+    case 'backup_exclude':
       return listErrors(host, name, (value) =>
-        /^[a-z0-9*-]+\/[a-z0-9*.-]+$/.test(value) ? undefined : exemptWorkloadMalformed({ value }),
+        /^[a-z0-9*-]+\/[a-z0-9*.-]+$/.test(value)
+          ? undefined
+          : namespacedNameMalformed({ variable: name, value }),
       );
     case 'pause_after':
       return pauseErrors(host);

@@ -605,14 +605,14 @@ export const maintenanceWindowMalformed = variableType.variant({
   example: { value: 'weekends' },
 });
 
-export const exemptWorkloadMalformed = variableType.variant({
-  message: ({ value }: { value: string }) =>
-    `"workload_exempt": ${JSON.stringify(value)} is not NAMESPACE/NAME`,
+export const namespacedNameMalformed = variableType.variant({
+  message: ({ variable, value }: { variable: string; value: string }) =>
+    `"${variable}": ${JSON.stringify(value)} is not NAMESPACE/NAME`,
   fix: ({ value }) =>
     /^[^/]+\/[^/]+$/.test(value)
       ? 'Use only lower-case letters, digits, "-" and "*" in both parts. The name may also contain ".".'
       : 'Write for example ["shop/reports", "staging/*"].',
-  example: { value: 'reports' },
+  example: { variable: 'workload_exempt', value: 'reports' },
 });
 
 export const pauseMalformed = variableType.variant({

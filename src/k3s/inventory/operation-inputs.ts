@@ -2,6 +2,7 @@ import { type Host, OPERATION_INPUTS } from '../../engine/fleet.ts';
 import { asData } from '../../engine/tasks/as-data.ts';
 import type { RestorePlan } from '../restore/rules/restore-plan.ts';
 import type { PlannedMove } from '../volumes/rules/move.ts';
+import type { Refill } from '../volumes/rules/refill.ts';
 import {
   type InputValues,
   inputReader,
@@ -52,6 +53,12 @@ export const operationInputs = {
   moved_volumes: listOf(),
   mover: listOf(),
 
+  /** The volumes that get the content of a backup, and the name of the first in each group. */
+  refills: sealed<readonly Refill[]>(),
+  refilled_volumes: listOf(),
+  /** Workloads are not waited for, because their volumes are restored afterwards. */
+  only_joins: yesOrNo(),
+
   /** The server that makes the new token, CAs or key. */
   rotate_on: optional(),
   /** An interrupted rotation is resumed. */
@@ -80,6 +87,7 @@ export type OperationInputs = Partial<InputValues<typeof operationInputs>>;
 export function inputVariables({
   restore_plan: plan,
   volume_moves: moves,
+  refills,
   ...inputs
 }: OperationInputs): Record<string, unknown> {
   return {
@@ -87,6 +95,7 @@ export function inputVariables({
       ...asData(inputs),
       restore_plan: plan && new Sealed(plan),
       volume_moves: moves && new Sealed(moves),
+      refills: refills && new Sealed(refills),
     },
   };
 }

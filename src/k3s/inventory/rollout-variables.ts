@@ -69,6 +69,19 @@ export const rolloutVariables = {
       'Workloads that a rollout neither waits for nor protects, and that do not fail `fleet status`, as `NAMESPACE/NAME`; `*` matches any characters. The value of the first server holds for the cluster.',
     example: ['shop/reports', 'staging/*'],
   }),
+  backup_exclude: words({
+    scope: 'node',
+    default: [],
+    description:
+      'Claims whose volumes `fleet backup` leaves out, as `NAMESPACE/NAME`; `*` matches any characters. The value of the first server holds for the cluster.',
+    example: ['media/cache', 'staging/*'],
+  }),
+  backup_max_age: seconds({
+    scope: 'node',
+    minimum: 1,
+    description:
+      '`fleet status` fails if the last complete backup is older than this, such as `26h`, or if there is none. The value of the first server holds for the cluster.',
+  }),
   force_bootstrap: flag({
     scope: 'server',
     default: false,

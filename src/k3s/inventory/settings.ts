@@ -59,7 +59,7 @@ function readSettings(host: Host) {
   const version = settingOf(host, 'k3s_version');
   const endpoint = apiEndpointOf(host);
   // An invalid entry must not be ignored: a rollout would lose its window or its pause.
-  const [error] = ['workload_exempt', 'maintenance_window', 'pause_after'].flatMap((name) =>
+  const [error] = ['workload_exempt', 'backup_exclude', 'maintenance_window', 'pause_after'].flatMap((name) =>
     entryErrors(host, name),
   );
   if (error !== undefined) throw error;

@@ -11,6 +11,12 @@ export function uniqueName(fleet: Fleet, cluster: Cluster): string {
   return [...new Set([place, group])].filter((name) => name !== undefined).join('-') || cluster.name;
 }
 
+/** For the names of local files. Clusters without a `cluster_context` share the default. */
+export function nameInFiles(fleet: Fleet, cluster: Cluster, context: string): string {
+  const name = context === defaultClusterName ? uniqueName(fleet, cluster) : context;
+  return name.replaceAll(/[^\p{L}\p{N}_.-]/gu, '_');
+}
+
 /**
  * Candidate kubeconfig context names, best first. The default `cluster_context` is shared with other clusters, so it has the group and
  * inventory names as fallbacks.

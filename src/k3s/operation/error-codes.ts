@@ -56,23 +56,25 @@ export const oldClusterName = declareError('OLD_CLUSTER_NAME', {
 
 /** An operation that cannot be limited to some hosts. */
 export type WholeClusterOperation =
-  | { readonly operation: 'remove' | 'restore' }
+  | { readonly operation: 'remove' | 'restore' | 'backup' }
   | { readonly operation: 'rotate'; readonly reason: string };
 
 function whyNoLimit(whole: WholeClusterOperation, removal: string): string {
   if (whole.operation === 'rotate') return `this needs the whole cluster: ${whole.reason}`;
+  if (whole.operation === 'backup') return 'a backup has the whole cluster';
   return whole.operation === 'restore' ? 'a restore or a recovery applies to the whole cluster' : removal;
 }
 
 export const limitMeaningless = declareError('LIMIT_MEANINGLESS', {
   explanation:
-    'A removal, a restore, a recovery or a rotation of the token, the CAs or the encryption keys cannot be limited to some hosts.',
+    'A removal, a backup, a restore, a recovery or a rotation of the token, the CAs or the encryption keys cannot be limited to some hosts.',
   message: (whole: WholeClusterOperation) => whyNoLimit(whole, 'fleet remove does not take --limit'),
   fix: ({ operation }) =>
     ({
       remove: 'Name the hosts as arguments.',
       restore: 'Leave out --limit; name machines that are permanently lost with --gone.',
       rotate: 'Leave out --limit.',
+      backup: 'Leave out --limit; name claims to leave out in backup_exclude.',
     })[operation],
   library: {
     message: (whole) =>
@@ -83,6 +85,7 @@ export const limitMeaningless = declareError('LIMIT_MEANINGLESS', {
         restore:
           'Leave out the option limit of loadCluster; name machines that are permanently lost in the option gone.',
         rotate: 'Leave out the option limit of loadCluster.',
+        backup: 'Leave out the option limit of loadCluster; name claims to leave out in backup_exclude.',
       })[operation],
   },
   example: { operation: 'restore' },

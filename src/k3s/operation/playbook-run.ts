@@ -50,7 +50,14 @@ export interface PlaybookRun extends PreparedRun {
 }
 
 /** A restore or rollback replaces the workloads, a recovery cannot wait for them, and the other two commands only count changes. */
-const ignoreWorkloads: readonly string[] = ['snapshot', 'rollback', 'recover', 'status', 'drift'];
+const ignoreWorkloads: readonly string[] = [
+  'snapshot',
+  'backup restore',
+  'rollback',
+  'recover',
+  'status',
+  'drift',
+];
 
 /** Compiles a playbook, and reports all its errors before any change. */
 export async function preparePlaybook(

@@ -33,6 +33,8 @@ export interface PreparedRun extends Omit<RunOptions, 'emit' | 'signal'> {
   readonly recorder?: HistoryRecorder;
   /** See `Run.apply`. Default: only if the user gives the name of the cluster. */
   readonly mayDeleteData?: boolean;
+  /** It stands for runs that follow: it is planned and approved, and its apply does nothing. */
+  readonly isOutline?: true;
   /** Looks at the hosts once more, before the run's connections are closed. */
   readonly afterwards?: (outcome: RunOutcome, reader: FactReader) => Promise<void>;
 }
@@ -236,6 +238,7 @@ async function withRun(
     const outcome = await use({
       plan: async () => outcomeOf(await run.plan()),
       apply: async (approval, mayDeleteData = prepared.mayDeleteData) => {
+        if (prepared.isOutline) return { status: 'changed', errors: [], plan };
         if (prepared.recorder !== undefined) prepared.recorder.approval = approval;
         journal = startJournal(run.id, context);
         record = (event) => journal?.append(event);

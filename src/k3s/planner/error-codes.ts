@@ -303,9 +303,9 @@ export const clusterDataLost = declareError('CLUSTER_DATA_LOST', {
     'There was a cluster, but no server has its database. A new cluster would have another CA, and none of the workloads.',
   message: ({ agents, servers, storage }: { agents: Hosts; servers: Hosts; storage: string }) =>
     `no server (${listed(servers)}) has the data of the cluster that ${nameList(agents, 12)} joined: its objects are lost. The local volumes of ${agents.length === 1 ? 'that agent' : 'these agents'} are still in ${storage}`,
-  fix: `${checkLostData} If you have a snapshot: fleet snapshot restore FILE. Otherwise begin anew, and keep the volumes: fleet reset --keep-volumes, then fleet up. ${copyVolumes}`,
+  fix: `${checkLostData} If you have a backup: fleet backup restore DIR. With only a snapshot: fleet snapshot restore FILE. Otherwise begin anew, and keep the volumes: fleet reset --keep-volumes, then fleet up. ${copyVolumes}`,
   library: {
-    fix: `${checkLostData} If you have a snapshot, call restoreSnapshot. Otherwise begin anew: call reset with the option keepVolumes, then apply. ${copyVolumes}`,
+    fix: `${checkLostData} If you have a backup, call restoreBackup. With only a snapshot, call restoreSnapshot. Otherwise begin anew: call reset with the option keepVolumes, then apply. ${copyVolumes}`,
   },
   example: { agents: ['node1', 'node2'], servers: ['server1'], storage: '/var/lib/rancher/k3s/storage' },
 });

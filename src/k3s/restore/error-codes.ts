@@ -189,7 +189,7 @@ function restoreAdvice(
     older === undefined
       ? ''
       : ` Or continue with the older data of ${older}: ${recover({ gone, from: older })}.`;
-  return `${gone.length === 0 ? `Choose a snapshot in fleet snapshot ls: ${restore}.` : ifLost(gone, restore)}${fallback}`;
+  return `${gone.length === 0 ? `Choose a snapshot in fleet snapshot ls: ${restore}.` : ifLost(gone, restore)}${fallback} If the snapshots or volumes are lost too, restore a backup: docs/backups.md.`;
 }
 
 export const noIntactData = clusterDataLost.variant({

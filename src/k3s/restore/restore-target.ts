@@ -72,7 +72,7 @@ export function nextStamp(open: RestoreRecord | undefined, now: Date): string {
 }
 
 /** `20261121-003000`, in UTC. */
-function stampOf(now: Date): string {
+export function stampOf(now: Date): string {
   return now.toISOString().slice(0, 19).replaceAll(/[-:]/g, '').replace('T', '-');
 }
 

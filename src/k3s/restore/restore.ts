@@ -41,6 +41,8 @@ export interface RestoreOptions extends PlaybookOptions, TokenOptions {
   readonly s3?: boolean;
   /** Hosts that are permanently lost. Their Nodes leave the cluster. */
   readonly gone?: readonly string[];
+  /** Unreachable agents that take no part, and keep their Nodes. */
+  readonly away?: readonly string[];
 }
 
 export interface RestoreOutcome extends RunOutcome {
@@ -62,7 +64,7 @@ export async function restoreSnapshot(
   options: RestoreOptions,
   context: OperationContext,
 ): Promise<RestoreOutcome> {
-  const { gone = [] } = options;
+  const { gone = [], away = [] } = options;
   const { states, withoutK3s } = await participants(loaded, 'restore', gone, context);
   const { servers, identity } = states;
   const isLost = areAllLost(identity);
@@ -105,8 +107,8 @@ export async function restoreSnapshot(
     tokenFile,
   };
   const run = await prepareRestore(
-    withoutHosts(loaded, [...gone, ...skippedHosts]),
-    { activity: 'restore', request, mayBeDown: gone },
+    withoutHosts(loaded, [...gone, ...away, ...skippedHosts]),
+    { activity: 'restore', request, mayBeDown: [...gone, ...away] },
     // All unreachable servers are in `gone`.
     isLost ? { ...options, forceBootstrap: true } : options,
     context,

@@ -74,7 +74,7 @@ export const sqliteNotUploaded = declareError('NOT_IN_OBJECT_STORE', {
   explanation: 'The inventory configures an object store, but these snapshots stay on the server.',
   message: ({ host }: { host: string }) =>
     `etcd-s3 has no effect on ${host}: SQLite snapshots are not sent to an object store`,
-  fix: 'Fetch them regularly from another machine: fleet snapshot get. Or convert the server to etcd with `cluster-init: true` in server_config_yaml.',
+  fix: 'Save regularly from another machine: fleet backup save. Or convert the server to etcd with `cluster-init: true` in server_config_yaml.',
   example: { host: 'server1' },
 });
 
@@ -286,4 +286,10 @@ export const snapshotSkipped = declareError('SNAPSHOT_SKIPPED', {
     `no snapshot is saved ${when}, because the disk is too full or read-only; the old databases are kept aside`,
   fix: 'Free up space on the servers: fleet check names the file systems. Then run fleet snapshot save.',
   example: { when: 'before the restore' },
+});
+
+export const snapshotNotListed = declareError('SNAPSHOT_NOT_LISTED', {
+  explanation: 'fleet cannot find the name of the snapshot that it has saved.',
+  message: 'the snapshot was saved, but its server did not list it afterwards',
+  fix: 'List the snapshots to find its name.',
 });

@@ -54,7 +54,8 @@ export async function saveSnapshot(
   const outcome = await applyRun(await prepareStep(loaded, task, options, context), options, context);
   if (options.dryRun || !succeeded(outcome)) return outcome;
   const after = (await queryServers(loaded, context)).servers.find((one) => one.host === host);
-  const newest = after?.snapshots?.files.at(-1)?.name;
+  // A scheduled one may be newer.
+  const newest = after?.snapshots?.files.findLast((file) => file.name.startsWith(name ?? ''))?.name;
   if (newest === undefined) return outcome;
   const objectStoreLocation = after?.stored.find((stored) => stored.name === newest)?.location;
   return {

@@ -3,9 +3,7 @@ import { join } from 'node:path';
 import { usageError } from '../../core/errors.ts';
 import type { Secret } from '../../core/secrets/secret.ts';
 import { whyFailed } from '../../core/system-failure.ts';
-import type { NodeSettings } from '../inventory/settings.ts';
-import { uniqueName } from '../inventory/unique-names.ts';
-import { defaultOf } from '../inventory/variables.ts';
+import { nameInFiles } from '../inventory/unique-names.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import { passwordOf } from '../rules/membership.ts';
 import { tokenFileUnreadable } from './error-codes.ts';
@@ -26,18 +24,12 @@ export function tokenFileOf(
   const isOwn = (path: string): boolean => holdsOneOf(path, known);
   // Earlier versions gave all clusters without a `cluster_context` the same file.
   const earlier = join(folder, `${settings.clusterContext.replaceAll(/[^\w.-]/g, '_')}.token`);
-  const name = nameOf(settings, uniqueName(fleet, cluster()));
+  const name = nameInFiles(fleet, cluster(), settings.clusterContext);
   for (let number = 1; ; number += 1) {
     const path = join(folder, `${name}${number === 1 ? '' : `-${number}`}.token`);
     if (isOwn(path)) return path;
     if (!existsSync(path)) return isOwn(earlier) ? earlier : path;
   }
-}
-
-/** Clusters without a `cluster_context` share the default. */
-function nameOf({ clusterContext }: NodeSettings, unique: string): string {
-  const isDefault = clusterContext === defaultOf('cluster_context');
-  return (isDefault ? unique : clusterContext).replaceAll(/[^\p{L}\p{N}_.-]/gu, '_');
 }
 
 function holdsOneOf(path: string, tokens: readonly (Secret | undefined)[]): boolean {

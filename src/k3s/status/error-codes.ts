@@ -1,5 +1,5 @@
 import { declareError } from '../../core/declare-error.ts';
-import { formatDeadline } from '../../core/duration-text.ts';
+import { formatAge, formatDeadline } from '../../core/duration-text.ts';
 import { flagNeedsAll } from '../../core/error-codes.ts';
 import { count, formatBytes, nameList } from '../../core/wording.ts';
 import { listed } from '../../core/words.ts';
@@ -147,4 +147,21 @@ export const chartHasFailed = chartInstallFailed.variant({
   fix: ({ chart, namespace }) =>
     `Correct the chart or its values, and run fleet up. Helm's log, on a server: sudo k3s kubectl logs -n ${namespace} job/helm-install-${chart}`,
   example: { chart: 'shop', namespace: 'kube-system', reason: 'no chart version found for shop-9.9.9' },
+});
+
+export const backupTooOld = declareError('BACKUP_TOO_OLD', {
+  explanation: 'The cluster has no complete backup that is as recent as `backup_max_age` demands.',
+  message: ({ ageMs, maxAgeMs }: { ageMs: number | undefined; maxAgeMs: number }) =>
+    `${ageMs === undefined ? 'there is no complete backup' : `the last complete backup is ${formatAge(ageMs)} old`}, and backup_max_age is ${formatAge(maxAgeMs)}`,
+  fix: 'Run fleet backup save --to DIR, and find out why the scheduled one has failed.',
+  library: { fix: 'Call saveBackup, and find out why the scheduled backup has failed.' },
+  example: { ageMs: 180_000_000, maxAgeMs: 93_600_000 },
+});
+
+export const backupNotRecorded = declareError('BACKUP_NOT_RECORDED', {
+  explanation:
+    'A backup is complete, but no server could note it, so `fleet status` shows an older one. This is a warning.',
+  message: ({ reason }: { reason: string }) => `no server has recorded the backup: ${reason}`,
+  fix: 'Fix the reported cause before the next backup.',
+  example: { reason: 'No space left on device' },
 });

@@ -49,6 +49,7 @@ export function healthOf(observed: ObservedCluster): Health {
     ...expiry.flatMap(({ problem, isFailure }) => (isFailure ? problem : [])),
     ...failed.flatMap(({ problem }) => problem ?? []),
     ...(withoutError.length === 0 ? [] : [clusterUnhealthy({ problems: atMost(withoutError, 'problem') })]),
+    ...(observed.backupProblem === undefined ? [] : [observed.backupProblem]),
   ];
   const errors = [...problems.map((problem) => new FleetError(problem)), ...snapshotErrors];
   const failures = [...nodeFailures(observed), ...failed.map(({ text }) => text)];

@@ -19,6 +19,7 @@ import { type ApiAddress, apiAddress, vipFact } from './api-address.ts';
 import { type DataAdvice, dataAdvice } from './data-advice.ts';
 import { nodeUnderPressure, selinuxMismatch } from './error-codes.ts';
 import { type ExpiryProblem, kubeconfigExpiry, nodeExpiryProblems } from './expiry-problems.ts';
+import { backupAgeProblem, backupRecord, type LastBackup, newestBackup } from './last-backup.ts';
 import { type NodeStatus, nodeStatus, type Side, type StatusFacts, statusFacts } from './node-status.ts';
 import { observeServices, type ServicesReading, serviceFacts } from './observe-services.ts';
 import { quorumWarning } from './quorum-warning.ts';
@@ -35,6 +36,10 @@ export interface ObservedCluster extends Partial<DataAdvice>, ServicesReading {
   readonly failures: readonly FleetError[];
   /** One error for each server whose last scheduled snapshot failed. */
   readonly snapshotErrors?: readonly FleetError[];
+  /** `null` if there is none, and absent if no server was asked. */
+  readonly lastBackup?: LastBackup | null | undefined;
+  /** Set if it is older than `backup_max_age`. */
+  readonly backupProblem?: Problem | undefined;
   readonly passwordWarnings?: readonly Problem[];
   readonly selinuxWarnings?: readonly Problem[];
   readonly pressureWarnings?: readonly Problem[] | undefined;
@@ -92,7 +97,7 @@ export class ClusterObserver {
           ...Object.values(facts),
           ...recoveryFacts(nodeViewOf(this.loaded, host)),
           ...agentFacts(nodeViewOf(this.loaded, host)),
-          role === 'server' ? this.#vip : undefined,
+          ...(role === 'server' ? [this.#vip, backupRecord] : []),
           ...(host.name === this.#apiServer ? serviceFacts(this.loaded, host.name) : []),
         ];
         return this.queries.host(host.name, all, { timeoutMs });
@@ -131,6 +136,7 @@ export class ClusterObserver {
         const failed = resultOf.get(name)?.of(snapshotFailure);
         return failed === undefined ? [] : [scheduleError(name, failed)];
       }),
+      ...this.#backupState(identity, resultOf),
       passwordWarnings: this.#targets.flatMap(({ host: { name }, facts }) =>
         resultOf.get(name)?.of(facts.hasRewrittenPasswords) ? { ...agentTokenNotSaved(), host: name } : [],
       ),
@@ -160,6 +166,19 @@ export class ClusterObserver {
       ),
       ...services,
     };
+  }
+
+  #backupState(
+    { servers, shared }: ClusterIdentity,
+    results: ReadonlyMap<string, QueryResult>,
+  ): Pick<ObservedCluster, 'lastBackup' | 'backupProblem'> {
+    if (!servers.some(({ isInstalled }) => isInstalled)) return {};
+    const last = newestBackup(
+      servers.map(({ host }) => results.get(host)?.of(backupRecord)),
+      shared.cluster,
+    );
+    const { backupMaxAgeS } = nodeViewOf(this.loaded, firstNodeOf(this.loaded.cluster())).settings;
+    return { lastBackup: last ?? null, backupProblem: backupAgeProblem(last, backupMaxAgeS, new Date()) };
   }
 
   async #services(

@@ -17,6 +17,7 @@ import { type ApiAddress, withProbe } from './api-address.ts';
 import { stillUnhealthy, waitWithoutServer } from './error-codes.ts';
 import type { ServedAddress } from './facts/served-addresses.ts';
 import { type Health, healthOf, isWarning } from './health.ts';
+import type { LastBackup } from './last-backup.ts';
 import type { NodeStatus } from './node-status.ts';
 import { ClusterObserver, type ObservedCluster } from './observe-cluster.ts';
 import type { ObservedServices } from './observe-services.ts';
@@ -68,6 +69,8 @@ export interface StatusReport extends Partial<Pick<ObservedServices, 'charts' | 
   readonly starting: readonly string[];
   /** The last entry of the history. */
   readonly lastChange?: HistoryEntry;
+  /** The last complete one. `null` if there is none, and absent if no server answers. */
+  readonly lastBackup?: LastBackup | null;
 }
 
 export interface ClusterStatus {
@@ -171,6 +174,7 @@ function reportOf(
     missing: [...health.failures, ...health.starting],
     starting: health.starting,
     lastChange: drift.lastChange,
+    lastBackup: observed.lastBackup,
   };
 }
 

@@ -24,6 +24,8 @@ import { k3sVolumesStep, type VolumesState } from '../volumes/check-step.ts';
 /** What a user needs after `up`. */
 export interface ClusterSummary extends ClusterState, AddonsState, VolumesState {
   readonly name: string;
+  /** No earlier run has succeeded in building it. */
+  readonly isNew?: boolean;
   /** Absent if the run had no server. */
   readonly kubeconfig?: KubeconfigResult;
 }
@@ -78,6 +80,8 @@ export async function applyUntilUsable(
     },
   });
   if (dryRun) return outcome;
+  const isNew =
+    outcome.status === 'changed' && !run.recorder?.entries.some((one) => one.outcome === 'succeeded');
   if (mustWait(outcome)) {
     const waves = run.waves?.needsFinish === true ? run.waves : undefined;
     const rolling = waves === undefined ? [] : plays.filter(({ strategy }) => strategy === 'rolling');
@@ -107,7 +111,7 @@ export async function applyUntilUsable(
   return {
     ...outcome,
     ...merged,
-    cluster: { ...state, starting, stuck, notRunning, lostClaims, isUnchecked, name, ...merged },
+    cluster: { ...state, starting, stuck, notRunning, lostClaims, isUnchecked, name, isNew, ...merged },
   };
 }
 

@@ -12,7 +12,11 @@ import { servesApi } from '../node/readiness.ts';
 import { askIdentities, writeRecords } from '../node/record-writes.ts';
 import { k3sStep } from '../node-view/k3s-step.ts';
 import { k3sNode, observedNodeName } from '../node-view/node.ts';
-import { identifyCluster, type ObservedIdentities } from '../planner/cluster-identity.ts';
+import {
+  type ClusterIdentity,
+  identifyCluster,
+  type ObservedIdentities,
+} from '../planner/cluster-identity.ts';
 import { withOperation } from '../planner/desired-records.ts';
 import { bind, bindingWait } from './binding.ts';
 import { existingPaths } from './facts/directories.ts';
@@ -133,15 +137,10 @@ export const k3sVolumesBoundStep = k3sStep<typeof args, Observed>({
       .filter(({ metadata }) => !misplaced.some(({ volume }) => volume.name === metadata.name));
     const manifests = [...earlier, ...misplaced.map(({ manifest }) => manifest)];
     if (manifests.length === 0) return unchanged('no volume is bound to the wrong node');
-    const opened = withOperation(identity, {
-      binding: { format: 1, volumes: manifests.map((one) => JSON.stringify(one)) },
-    });
     const actions: readonly Action[] = [
       // The kubelet is still ending the pods that the restored cluster does not know.
       ...misplaced.map(({ host, volume }) => ({ ...unmountedWait(host, [volume.path]), isOptional: true })),
-      ...writeRecords(opened, host.name).actions,
-      bindingWait(bind, manifests, { server: answer.server, about: host.name }),
-      ...writeRecords(withOperation(opened, { binding: undefined }), host.name).actions,
+      ...rebindActions(identity, manifests, answer.server, host.name),
     ];
     return change(
       'volumes are bound to nodes that lack their directories',
@@ -159,6 +158,24 @@ export const k3sVolumesBoundStep = k3sStep<typeof args, Observed>({
     );
   },
 });
+
+/** The cluster record has the PersistentVolumes while they are created again. @param own the host of the step */
+export function rebindActions(
+  identity: ClusterIdentity,
+  manifests: readonly VolumeManifest[],
+  server: string,
+  own: string,
+): readonly Action[] {
+  if (manifests.length === 0) return [];
+  const opened = withOperation(identity, {
+    binding: { format: 1, volumes: manifests.map((one) => JSON.stringify(one)) },
+  });
+  return [
+    ...writeRecords(opened, own).actions,
+    bindingWait(bind, manifests, { server, about: own }),
+    ...writeRecords(withOperation(opened, { binding: undefined }), own).actions,
+  ];
+}
 
 function listedVolumes({ nodes, volumes }: Observed): readonly ProvisionedVolume[] {
   return provisionedAmong(volumes.get(answeringServer(nodes)?.server ?? '') ?? []);

@@ -6,11 +6,12 @@ import type { NodeSettings } from '../inventory/settings.ts';
 import { selectsNode } from '../rules/selectors.ts';
 import type { ListedNode } from '../workloads/facts/listed-node.ts';
 import { fits } from '../workloads/placement.ts';
-import type { PodTemplate, ScheduledPod, Scheduling } from './claim-users.ts';
+import type { ScheduledPod, Scheduling } from './claim-users.ts';
 import type { NoTarget, Obstacle } from './error-codes.ts';
 import type { DirectorySize } from './facts/directories.ts';
 import type { PinnedVolume, ProvisionedVolume } from './facts/pinned-volumes.ts';
 import { affinityOf, forNode } from './facts/volume-manifest.ts';
+import { groupsOf, type VolumeGroup } from './groups.ts';
 import { type MoveEnd, oldCopyPath, type PlannedMove } from './rules/move.ts';
 import { whyNotBeside } from './scheduling.ts';
 
@@ -26,6 +27,9 @@ export interface LeavingVolume extends ProvisionedVolume {
 export interface Source extends MoveEnd {
   readonly volumes: readonly LeavingVolume[];
   readonly hasGnuTar: boolean;
+}
+
+export interface LiveSource extends Source {
   readonly settings: Pick<NodeSettings, 'drain' | 'drainForce' | 'drainDeleteEmptyDir'>;
 }
 
@@ -40,18 +44,14 @@ export type Candidate =
       readonly fileSystems: ReadonlyMap<string, (FileSystem & { readonly reserveBytes: number }) | undefined>;
     });
 
-type Target = Extract<Candidate, MoveEnd>;
+export type Target = Extract<Candidate, MoveEnd>;
 
 export interface ClusterState extends Scheduling {
   readonly pinned: readonly PinnedVolume[];
 }
 
-interface Group {
-  readonly source: Source;
-  readonly volumes: readonly LeavingVolume[];
-  readonly pods: readonly ScheduledPod[];
-  /** The pods, and the templates of later ones. */
-  readonly users: readonly PodTemplate[];
+interface Group<From = Source> extends VolumeGroup<LeavingVolume> {
+  readonly source: From;
 }
 
 export type Choice =
@@ -59,15 +59,32 @@ export type Choice =
   | { readonly obstacle: Obstacle }
   | { readonly noTarget: NoTarget };
 
-/** The groups with the fewest possible nodes choose first, and among those the largest. */
+/** For volumes whose pods must be evicted. */
 export function chooseTargets(
-  sources: readonly Source[],
+  sources: readonly LiveSource[],
   candidates: readonly Candidate[],
   cluster: ClusterState,
 ): Choice {
-  const groups = sources.flatMap((source) => groupsOf(source, cluster));
-  const [obstacle] = groups.flatMap((group) => obstacleOf(group, cluster) ?? []);
-  if (obstacle !== undefined) return { obstacle };
+  const [obstacle] = groupsOn(sources, cluster).flatMap((group) => obstacleOf(group, cluster) ?? []);
+  return obstacle === undefined ? placeVolumes(sources, candidates, cluster) : { obstacle };
+}
+
+function groupsOn<From extends Source>(
+  sources: readonly From[],
+  cluster: Scheduling,
+): readonly Group<From>[] {
+  return sources.flatMap((source) =>
+    groupsOf(source.volumes, cluster).map((group) => ({ ...group, source })),
+  );
+}
+
+/** The groups with the fewest possible nodes choose first, and among those the largest. */
+export function placeVolumes(
+  sources: readonly Source[],
+  candidates: readonly Candidate[],
+  cluster: ClusterState,
+): Exclude<Choice, { readonly obstacle: Obstacle }> {
+  const groups = groupsOn(sources, cluster);
   const nodes = new Map(cluster.nodes.map((node) => [node.name, node]));
   const placed = new Map<Group, Target>();
   const optionsOf = (group: Group): readonly (Option | Unfit)[] => {
@@ -102,46 +119,11 @@ export function chooseTargets(
   return { moves: [...placed].map(([group, target]) => moveOf(group, target)) };
 }
 
-/** Volumes belong together if one pod uses them, now or later, also by way of a third. */
-function groupsOf(source: Source, { pods, templates }: Scheduling): readonly Group[] {
-  const claims = source.volumes.map(({ claim }) => claim);
-  const usesAny = (some: readonly string[]) => (user: PodTemplate) =>
-    user.claims.some((claim) => some.includes(claim));
-  const users = [...pods, ...templates.flatMap((template) => replicasOf(template, claims))].filter(
-    usesAny(claims),
-  );
-  let sets = source.volumes.map((volume) => [volume]);
-  for (const user of users) {
-    const linked = sets.filter((set) => set.some(({ claim }) => user.claims.includes(claim)));
-    sets = [...sets.filter((set) => !linked.includes(set)), linked.flat()];
-  }
-  return sets.map((volumes) => {
-    const uses = usesAny(volumes.map(({ claim }) => claim));
-    const sorted = volumes.toSorted((one, other) => one.claim.localeCompare(other.claim));
-    return { source, volumes: sorted, pods: pods.filter(uses), users: users.filter(uses) };
-  });
-}
-
-/** The template for each ordinal of a StatefulSet that has one of these claims. */
-function replicasOf(template: PodTemplate, claims: readonly string[]): readonly PodTemplate[] {
-  const { claimPrefixes = [] } = template;
-  const ordinals = claimPrefixes
-    .flatMap((prefix) =>
-      claims.filter((claim) => claim.startsWith(prefix)).map((claim) => claim.slice(prefix.length)),
-    )
-    .filter((ordinal) => /^\d+$/.test(ordinal));
-  const replicas = [...new Set(ordinals)].map((ordinal) => ({
-    ...template,
-    claims: [...template.claims, ...claimPrefixes.map((prefix) => prefix + ordinal)],
-  }));
-  return [template, ...replicas];
-}
-
 const cordonTaint = { key: 'node.kubernetes.io/unschedulable', value: '', effect: 'NoSchedule' };
 
 /** What prevents a move to any node. */
 function obstacleOf(
-  { source, volumes, pods }: Group,
+  { source, volumes, pods }: Group<LiveSource>,
   { nodes, pods: all }: Scheduling,
 ): Obstacle | undefined {
   const { host, settings } = source;
@@ -166,6 +148,8 @@ function obstacleOf(
 
 interface Option {
   readonly target: Target;
+  /** The machine has taken the place of the lost one in the inventory. */
+  readonly isSuccessor: boolean;
   readonly hasOtherArchitecture: boolean;
   /** The volumes of other replicas of the same StatefulSets that it has or gets. */
   readonly siblings: number;
@@ -192,7 +176,7 @@ function assess(
   const node = nodes.get(target.node);
   if (node === undefined) return { host, reason: 'it is not a node of the cluster yet' };
   const arriving = [...placed].flatMap(([other, to]) => (to === target ? other : []));
-  const room = roomOn(target, group, arriving);
+  const room = whyTaken(group, target) ?? roomOn(target, group, arriving);
   const reason = whyNotRun(group, node, cluster) ?? whyNotBeside(group.pods, node, others, nodes) ?? room;
   if (typeof reason === 'string') return { host, reason };
   const stemOf = ({ claim }: { readonly claim: string }): string => claim.replace(/-\d+$/, '-');
@@ -204,6 +188,7 @@ function assess(
   const architecture = 'kubernetes.io/arch';
   return {
     target,
+    isSuccessor: host === group.source.host,
     hasOtherArchitecture: node.labels[architecture] !== nodes.get(group.source.node)?.labels[architecture],
     siblings: held.filter((volume) => stems.includes(stemOf(volume))).length,
     leftBytes: reason,
@@ -212,6 +197,7 @@ function assess(
 
 function byPreference(one: Option, other: Option): number {
   return (
+    Number(other.isSuccessor) - Number(one.isSuccessor) ||
     Number(one.hasOtherArchitecture) - Number(other.hasOtherArchitecture) ||
     one.siblings - other.siblings ||
     other.leftBytes - one.leftBytes
@@ -244,12 +230,20 @@ function whyNotRun(
   return undefined;
 }
 
-/** @returns the bytes that are left on its fullest file system, or why the volumes do not fit */
-function roomOn(target: Target, group: Group, arriving: readonly Group[]): number | string {
-  const taken = group.volumes
+function whyTaken({ volumes }: Group, target: Target): string | undefined {
+  const taken = volumes
     .flatMap((volume) => [volume.path, oldCopyPath(volume)])
     .find((path) => target.paths.includes(path));
-  if (taken !== undefined) return `it has ${taken} already`;
+  return taken && `it has ${taken} already`;
+}
+
+interface Arrival {
+  readonly source: Pick<Source, 'hasGnuTar'>;
+  readonly volumes: readonly LeavingVolume[];
+}
+
+/** @returns the bytes that are left on its fullest file system, or why the volumes do not fit */
+export function roomOn(target: Target, group: Arrival, arriving: readonly Arrival[]): number | string {
   const deviceOf = ({ path }: LeavingVolume): string => target.fileSystems.get(path)?.device ?? '';
   let leastBytes = Number.MAX_SAFE_INTEGER;
   for (const [first] of groupBy(group.volumes, deviceOf)) {

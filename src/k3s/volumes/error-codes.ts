@@ -1,5 +1,4 @@
 import { declareError } from '../../core/declare-error.ts';
-import { quote } from '../../core/shell.ts';
 import { count } from '../../core/wording.ts';
 import { moveUnfinished } from '../history/error-codes.ts';
 import type { LostVolume } from './lost-volumes.ts';
@@ -12,7 +11,7 @@ import {
   newCopyPath,
   type PlannedMove,
 } from './rules/move.ts';
-import { type StrandedVolume, volumeText } from './volume-text.ts';
+import { emptyVolumeAdvice, type StrandedVolume, volumeText } from './volume-text.ts';
 
 interface LostVolumes {
   readonly volumes: readonly LostVolume[];
@@ -34,10 +33,8 @@ export const volumeDataMissing = declareError('VOLUME_DATA_MISSING', {
       ...volumes.slice(0, maxListed).map(lineOf),
       ...(volumes.length > maxListed ? [`and ${volumes.length - maxListed} more`] : []),
     ].join('\n'),
-  fix: ({ volumes: [first] }) => {
-    const [namespace = '', name = ''] = first?.claim.split('/') ?? [];
-    return `If the data still exists, bring back its node or disk, or copy it from a backup to that path. If another node has that directory, fleet repair binds the volume to it. Only to begin with an empty volume, delete the claim on a server, and its pod in a second terminal: sudo k3s kubectl delete pvc -n ${quote(namespace)} ${quote(name)}`;
-  },
+  fix: ({ volumes: [first] }) =>
+    `If the data still exists, bring back its node or disk. If another node has that directory, fleet repair binds the volume to it. If you have a backup: fleet backup restore DIR. ${emptyVolumeAdvice(first?.claim)}`,
   example: {
     volumes: [
       {
@@ -52,7 +49,7 @@ export const volumeDataMissing = declareError('VOLUME_DATA_MISSING', {
 export const volumeWithoutNode = declareError('VOLUME_WITHOUT_NODE', {
   explanation: 'The node affinity of a PersistentVolume matches only Nodes that are deleted.',
   message: (volume: StrandedVolume) => `no remaining node can mount ${volumeText(volume)}`,
-  fix: 'Its pods stay Pending until a node with that name joins, or you recreate the claim. Restore its data from a backup.',
+  fix: 'Its pods stay Pending until a node with that name joins, or you recreate the claim. With a backup, fleet backup restore DIR puts it on another node.',
   example: { name: 'pvc-7d1c', claim: 'shop/db', nodes: ['node1'] },
 });
 
@@ -64,7 +61,7 @@ export const volumesUnknown = declareError('VOLUMES_UNKNOWN', {
   example: { nodes: ['node1'] },
 });
 
-type Claims = readonly Pick<MovedVolume, 'name' | 'claim'>[];
+export type Claims = readonly Pick<MovedVolume, 'name' | 'claim'>[];
 
 export interface NoTarget {
   readonly host: string;
@@ -208,4 +205,12 @@ export const moveAbandoned = newCopyLeft.variant({
     boundTo: 'to',
     copies: ['/var/lib/rancher/k3s/storage/pvc-1f0c.fleet-old on agent1'],
   },
+});
+
+export const refillStopped = declareError('VOLUME_NOT_RESTORED', {
+  explanation: '`fleet backup restore` cannot put a volume back. It has deleted no data.',
+  message: ({ volumes, reason }: { volumes: Claims; reason: string; fix?: string | undefined }) =>
+    `${claimsText(volumes)} cannot be restored: ${reason}`,
+  fix: ({ fix }) => fix ?? 'Fix the reported cause, and run the same command again.',
+  example: { volumes: exampleMove.volumes, reason: '/ has 1.2 GB free, and needs 4.0 GB for volumes' },
 });

@@ -1,16 +1,17 @@
 import { FleetError, usageError } from '../../core/errors.ts';
 import type { Host } from '../../engine/fleet.ts';
-import { fileSystems } from '../../engine/hosts/file-systems.ts';
+import { type FileSystem, fileSystems } from '../../engine/hosts/file-systems.ts';
 import { nodeIdentity } from '../facts/node-identity.ts';
 import type { K3sNode } from '../facts/nodes.ts';
 import { observedNodeName } from '../node-view/node.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
 import { writtenSettings } from '../node-view/written-settings.ts';
 import type { OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import { type HostQueries, queryEach, withHostQueries } from '../operation/query-hosts.ts';
 import { evictionThreshold } from '../rules/eviction.ts';
 import { rebindingRefusal } from './binding.ts';
-import { type Candidate, chooseTargets, type Source } from './choose-targets.ts';
+import { type Candidate, chooseTargets, type LiveSource } from './choose-targets.ts';
 import { scheduling } from './claim-users.ts';
 import { moveStopped, noTargetForVolumes, volumesNotMovable } from './error-codes.ts';
 import { directorySizes, existingPaths, fixedPaths, usedPaths } from './facts/directories.ts';
@@ -91,7 +92,7 @@ async function sourceOf(
   loaded: LoadedCluster,
   query: HostQueries,
   { host, node, volumes }: Leaving,
-): Promise<Source> {
+): Promise<LiveSource> {
   const { settings } = nodeViewOf(loaded, host);
   const paths = volumes.map(({ path }) => path);
   const facts = {
@@ -123,7 +124,7 @@ async function sourceOf(
   return { host: host.name, node, settings, volumes: leaving, hasGnuTar: result.of(facts.tar) === true };
 }
 
-async function candidatesOf(
+export async function candidatesOf(
   loaded: LoadedCluster,
   query: HostQueries,
   hosts: readonly Host[],
@@ -143,14 +144,7 @@ async function candidatesOf(
     if (existing === undefined)
       return { host: host.name, unusable: result.failed?.message ?? 'it does not answer' };
     const view = nodeViewOf(loaded, host);
-    const withReserve = disks.map(
-      (disk) =>
-        disk && {
-          ...disk,
-          reserveBytes:
-            evictionThreshold('nodefs.available', disk.sizeBytes, writtenSettings(view), [])?.belowBytes ?? 0,
-        },
-    );
+    const withReserve = disks.map((disk) => disk && { ...disk, reserveBytes: reserveOn(view, disk) });
     return {
       host: host.name,
       node: observedNodeName(view, identity),
@@ -159,4 +153,9 @@ async function candidatesOf(
       fileSystems: new Map(paths.map((path, index) => [path, withReserve[index]])),
     };
   });
+}
+
+/** With fewer free bytes, the kubelet evicts pods. */
+export function reserveOn(node: K3sNodeView, { sizeBytes }: FileSystem): number {
+  return evictionThreshold('nodefs.available', sizeBytes, writtenSettings(node), [])?.belowBytes ?? 0;
 }

@@ -4,7 +4,7 @@ import { type ApiWrite, deletion } from '../../kubernetes/api-write.ts';
 import { controlledWait, type Decision, type Poll } from '../workloads/controlled-wait.ts';
 import { eviction, refusalIn } from '../workloads/evictions.ts';
 import { type ClaimPod, claimPods, type Unavailable, whyNotBack } from './claim-pods.ts';
-import { moveStopped } from './error-codes.ts';
+import { moveStopped, refillStopped } from './error-codes.ts';
 import { usedPaths } from './facts/directories.ts';
 import { claimsText, type MovedVolume, type MoveEnd } from './rules/move.ts';
 
@@ -13,7 +13,10 @@ import { claimsText, type MovedVolume, type MoveEnd } from './rules/move.ts';
 /** `force` is for a pod whose containers cannot be running, and whose kubelet would never confirm that. */
 export type Ending = 'evict' | 'delete' | 'force';
 
-export function endPod({ namespace, name, uid }: ClaimPod, how: Ending): ApiWrite {
+export function endPod(
+  { namespace, name, uid }: Pick<ClaimPod, 'namespace' | 'name' | 'uid'>,
+  how: Ending,
+): ApiWrite {
   const write =
     how === 'evict'
       ? eviction({ namespace, name }, { uid })
@@ -73,6 +76,30 @@ function endPods(how: Ending, { reading, results = [] }: Poll<Pods>): Decision<u
     waitsFor,
     writes: running.length === 0 ? undefined : [running.map((pod) => endPod(pod, how))],
   };
+}
+
+/**
+ * Has the present pods of volumes deleted, and does not wait for their end. One that could not mount its volume would try again only after
+ * minutes. A pod without a controller stays.
+ */
+export function replacePodsWait(server: string, volumes: readonly MovedVolume[], on: MoveEnd): Wait {
+  return controlledWait<readonly string[] | undefined, Pods>({
+    what: `the deletion of the pods of ${claimsText(volumes)}`,
+    host: server,
+    about: on.host,
+    fact: claimPods(volumes),
+    deadlineMs: 120_000,
+    initial: undefined,
+    decide: (known, poll) => {
+      if ('unavailable' in poll.reading) return { state: known, waitsFor: poll.reading.unavailable };
+      const state = known ?? poll.reading.map(({ uid }) => uid);
+      const reading = poll.reading.filter(
+        (pod) => state.includes(pod.uid) && !pod.isTerminating && !pod.workload.startsWith('Pod '),
+      );
+      return { ...endPods('delete', { ...poll, reading }), state, nextPollInMs: 100 };
+    },
+    timedOut: (reason) => refillStopped({ volumes, reason }),
+  });
 }
 
 /** The API forgets a pod that was deleted by force while its containers still run. */

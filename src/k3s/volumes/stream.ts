@@ -15,7 +15,7 @@ export interface StreamEnd {
 }
 
 /** Only GNU tar reads `TAR_OPTIONS`. Neither a socket nor a time in the future is an error. */
-function withPrograms(dataFolder: string): ShellScript {
+export function withPrograms(dataFolder: string): ShellScript {
   return sh`export LC_ALL=C PATH="$PATH":${`${dataFolder}/data/current/bin`} TAR_OPTIONS='--warning=no-file-ignored --warning=no-timestamp'`;
 }
 
@@ -37,25 +37,40 @@ const gnuFlags = [
   '--xattrs-exclude=security.selinux',
 ];
 
-/** Prints the archive. Sockets are left out. */
-function packScript({ dataFolder, path }: StreamEnd, isGnu: boolean): ShellScript {
+/** Prints the archive. Sockets are left out. @param entries the last arguments of tar */
+export function packScript(
+  { dataFolder, path }: Omit<StreamEnd, 'host'>,
+  isGnu: boolean,
+  entries: readonly string[] = ['.'],
+): ShellScript {
   const flags = isGnu ? [...gnuFlags, '--format=posix', '--sparse'] : [];
   return sh`${withPrograms(dataFolder)}
-cd ${path} && tar -c -f - --numeric-owner ${flags} .`;
+cd ${path} && tar -c -f - --numeric-owner ${flags} ${entries}`;
+}
+
+/** Replaces the directory by the archive on stdin. */
+export function unpackScript(end: StreamEnd, isGnu: boolean): ShellScript {
+  return sh`${makeParent(end.path)}
+rm -rf ${end.path} && mkdir -m 0700 ${end.path} || exit 1
+${extractScript(end, isGnu)}`;
+}
+
+/** The provisioner gives it mode 0700. */
+export function makeParent(path: string): ShellScript {
+  const parent = posix.dirname(path);
+  return sh`${labelFunction}
+[ -d ${parent} ] || { (umask 022; mkdir -p ${parent}) && chmod 0700 ${parent} && label ${parent}; } || exit 1`;
 }
 
 /**
- * Replaces the directory by the archive on stdin. Whatever tar says is an error: it only warns of an attribute that it could not set, and
- * goes on after the disk is full. A failed copy is deleted at once, because a server with a full disk could not undo the move. The
- * provisioner gives the parent mode 0700.
+ * Adds the archive on stdin to the directory. Whatever tar says is an error: it only warns of an attribute that it could not set, and
+ * goes on after the disk is full. A failed copy is deleted at once, because a server with a full disk could not undo a move.
  */
-function unpackScript({ dataFolder, path }: StreamEnd, isGnu: boolean): ShellScript {
+export function extractScript({ dataFolder, path }: StreamEnd, isGnu: boolean): ShellScript {
   const flags = isGnu ? [...gnuFlags, '--read-full-records'] : [];
-  const parent = posix.dirname(path);
   return sh`${withPrograms(dataFolder)}
 ${labelFunction}
-[ -d ${parent} ] || { (umask 022; mkdir -p ${parent}) && chmod 0700 ${parent} && label ${parent}; } || exit 1
-rm -rf ${path} && mkdir -m 0700 ${path} && cd ${path} || exit 1
+cd ${path} || exit 1
 said=$({ tar -x -p -f - --numeric-owner ${flags} || echo "tar has ended with status $?"; } 2>&1 | head -n 1)
 [ -z "$said" ] || { cd /; rm -rf ${path}; printf '%s\\n' "$said" >&2; exit 1; }
 label -R ${path}`;

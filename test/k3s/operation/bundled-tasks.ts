@@ -11,7 +11,7 @@ import { nodesOf } from '../rules/inventory-of.ts';
 
 /** The playbooks that a command runs. All others are imported by these. */
 export const operationPlaybooks = [
-  ...['reboot', 'remove', 'repair', 'reset', 'restart', 'restore'],
+  ...['reboot', 'remove', 'repair', 'reset', 'restart', 'restore', 'restore-nodes', 'restore-volumes'],
   ...['rotate-ca', 'rotate-certs', 'rotate-encryption-keys', 'rotate-token'],
   ...['site', 'start', 'stop', 'system-upgrade', 'upgrade'],
 ];

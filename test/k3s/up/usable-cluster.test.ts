@@ -41,6 +41,7 @@ it('a run that succeeds describes the cluster, and a dry run does not', async ()
   expect((await outcome(false)).cluster).toEqual({
     name: 'shop',
     dns: 'running',
+    isNew: false,
     starting: ['traefik'],
     kubeconfig: { context: 'shop', path: '/config' },
   });

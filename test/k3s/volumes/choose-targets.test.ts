@@ -3,7 +3,7 @@ import {
   type Candidate,
   chooseTargets,
   type LeavingVolume,
-  type Source,
+  type LiveSource,
 } from '../../../src/k3s/volumes/choose-targets.ts';
 import { type PodTemplate, scheduledPod } from '../../../src/k3s/volumes/claim-users.ts';
 import { termsOf } from '../../../src/k3s/volumes/facts/volume-manifest.ts';
@@ -86,7 +86,7 @@ function chosen({
     volumes,
     hasGnuTar: true,
     settings: { ...defaults, ...settings },
-  } as Source;
+  } as LiveSource;
   const choice = chooseTargets([source], candidates, {
     nodes: listed,
     pods,

@@ -9,7 +9,7 @@ function pathsAt(stdout: string, word: string, paths: readonly string[]): readon
   return linesOf(stdout, word).flatMap((index) => paths[Number(index)] ?? []);
 }
 
-function forEachPath(paths: readonly string[], each: ShellScript): ShellScript {
+export function forEachPath(paths: readonly string[], each: ShellScript): ShellScript {
   return sh`index=0
 for path in ${paths}; do
 ${each}
@@ -33,7 +33,7 @@ export function existingPaths(paths: readonly string[]): Fact<readonly string[]>
  */
 export const isUsedFunction: ShellScript = sh`is_used() {
   { sed 's/^/host /' /proc/self/mountinfo; cat /proc/[0-9]*/mountinfo 2> /dev/null | sed 's/^/other /'; } |
-    within="/$(readlink -f "$1" | sed 's|.*/\\(pvc-[^/]*\\)|\\1|; s|^/.*/\\([^/]*/[^/]*\\)$|\\1|; s/ /\\\\040/g')/" awk '
+    within="/$({ readlink -f "$1" || echo "$1"; } | sed 's|.*/\\(pvc-[^/]*\\)|\\1|; s|^/.*/\\([^/]*/[^/]*\\)$|\\1|; s/ /\\\\040/g')/" awk '
       index($5 "/", ENVIRON["within"]) && ($1 == "host" || $6 !~ /\\/pods\\//) { found = 1 }
       END { exit !found }'
 }`;
@@ -55,7 +55,8 @@ export function fixedPaths(paths: readonly string[]): Fact<readonly string[]> {
     key: `k3s:fixed-paths:${JSON.stringify(paths)}`,
     sh: forEachPath(
       paths,
-      sh`if [ -L "$path" ] || within="$(readlink -f "$path" | sed 's/ /\\\\040/g')/" awk 'index($5 "/", ENVIRON["within"]) == 1 { found = 1 } END { exit !found }' /proc/self/mountinfo
+      sh`if [ ! -e "$path" ]; then :
+elif [ -L "$path" ] || within="$(readlink -f "$path" | sed 's/ /\\\\040/g')/" awk 'index($5 "/", ENVIRON["within"]) == 1 { found = 1 } END { exit !found }' /proc/self/mountinfo
 then echo "fixed $index"; fi`,
     ),
     parse: ({ stdout }) => pathsAt(stdout, 'fixed', paths),

@@ -1,0 +1,99 @@
+import type { Argument, CatalogueEntry } from './entry.ts';
+import { changeClusterGroups, changeGroups, confirm } from './shared.ts';
+import { identity, passphraseFile, recipient } from './snapshot.ts';
+
+const path = {
+  name: '<path>',
+  description: 'A backup, or the directory that `save` has got with --to.',
+  completes: 'folder',
+} as const satisfies Argument;
+
+const subcommands = [
+  {
+    name: 'save',
+    summary: 'Copy the datastore and all local-path volumes to this machine, encrypted',
+    details:
+      'Pods that write are paused for a moment, and none restarts. The exit code is 1 if a volume is missing.',
+    groups: changeClusterGroups,
+    flags: [
+      {
+        flags: '--to <folder>',
+        description: 'The target directory, which gets one for each cluster. Required.',
+        completes: 'folder',
+      },
+      recipient,
+      passphraseFile,
+      {
+        flags: '--keep <count>',
+        description:
+          'After a complete backup, delete all but this many, except for the last copy of a claim.',
+      },
+    ],
+    usual: ['inventory', 'to', 'recipient', 'keep', 'all'],
+    without: ['limit'],
+    examples: [
+      ['Save with a passphrase', 'fleet backup save --to /backup'],
+      [
+        'Save every night, without a secret',
+        'fleet backup save --to /backup --recipient "$PUBLIC_KEY" --keep 7',
+      ],
+    ],
+  },
+  {
+    name: 'ls',
+    summary: 'List the backups in a directory, without the key and without the cluster',
+    arguments: [path],
+    groups: ['output'],
+    usual: ['output'],
+    examples: [['Show their times, sizes and what they lack', 'fleet backup ls /backup']],
+  },
+  {
+    name: 'restore',
+    summary: 'Bring back what is lost: the cluster, its empty machines, or volumes',
+    details:
+      'Shows a plan and prompts for the cluster name. A cluster that lives is not reset, and a volume with data stays. Run it again after an interruption.',
+    arguments: [path],
+    groups: changeGroups,
+    flags: [
+      identity,
+      passphraseFile,
+      {
+        flags: '--gone <host>',
+        description:
+          'A host that is permanently lost; its node is removed, and its volumes come to other nodes.',
+        hosts: 'names',
+      },
+      {
+        flags: '--claim <namespace/name>',
+        description: 'Restore this claim although it has data, which is set aside.',
+        repeatable: true,
+      },
+      confirm,
+    ],
+    usual: ['inventory', 'identity', 'gone', 'claim', 'check', 'confirm'],
+    without: ['limit'],
+    examples: [
+      ['After the loss of any disk', 'fleet backup restore /backup --identity key.txt'],
+      [
+        'Take one claim back to last night',
+        'fleet backup restore /backup --identity key.txt --claim shop/data-db-0',
+      ],
+    ],
+  },
+] as const satisfies readonly CatalogueEntry[];
+
+export const backupCommand = {
+  name: 'backup',
+  summary: 'Save the cluster with its volumes, and bring them back',
+  arguments: [
+    { name: '<action>', description: 'save, ls or restore.' },
+    { name: '[path]', description: 'A backup, or a directory with some.' },
+  ],
+  groups: changeClusterGroups,
+  subcommands,
+  usual: ['output'],
+  examples: [
+    ['Save all that a new cluster needs', 'fleet backup save --to /backup'],
+    ['After the loss of any disk', 'fleet backup restore /backup'],
+  ],
+} as const satisfies CatalogueEntry;

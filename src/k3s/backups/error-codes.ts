@@ -1,0 +1,301 @@
+import { declareError } from '../../core/declare-error.ts';
+import { formatDeadline, formatDuration } from '../../core/duration-text.ts';
+import { quote } from '../../core/shell.ts';
+import { formatBytes, nameList, oneLine } from '../../core/wording.ts';
+import { goneHostReachable } from '../restore/error-codes.ts';
+import { noPassphraseToEncrypt } from '../snapshots/error-codes.ts';
+import { stillUnhealthy } from '../status/error-codes.ts';
+import { atMost } from '../status/problems.ts';
+import {
+  type Claims,
+  type NoTarget,
+  copyIsPlain as plainMove,
+  refillStopped,
+  volumeDataMissing,
+} from '../volumes/error-codes.ts';
+import type { Settled } from '../volumes/moment.ts';
+import { claimsText, exampleMove } from '../volumes/rules/move.ts';
+import { emptyVolumeAdvice } from '../volumes/volume-text.ts';
+import { backupFormat } from './format.ts';
+
+const { volumes } = exampleMove;
+const path = '/backup/shop/2027-01-09T030000Z';
+
+export const noKeyForBackup = noPassphraseToEncrypt.variant({
+  message: 'a backup contains all Secrets and data, and neither an age public key nor a passphrase was given',
+  fix: 'Make a key with age-keygen, and give its public part: --recipient age1…. Or give --passphrase-file FILE.',
+  library: { fix: 'Set the option recipients, or passphrase.' },
+});
+
+const orExclude = 'Or save it with the tools of its application, and add the claim to backup_exclude.';
+
+export const volumesNotSaved = declareError('VOLUME_NOT_SAVED', {
+  explanation: 'A local volume is missing from a backup. The other volumes are saved.',
+  message: ({ volumes, reason }: { volumes: Claims; reason: string }) =>
+    `${claimsText(volumes)} could not be saved: ${reason}`,
+  fix: `Fix the reported cause, and run again. ${orExclude}`,
+  example: { volumes, reason: 'tar: ./base/1: Cannot read: Input/output error' },
+});
+
+export const nodeNotReached = volumesNotSaved.variant({
+  message: ({ volumes, node, reason }: { volumes: Claims; node: string; reason: string | undefined }) =>
+    `${claimsText(volumes)} could not be saved: ${reason ?? `no host of the inventory is the node ${node}`}`,
+  fix: ({ node }) =>
+    `Bring ${node} back, with its host in the inventory. If it is lost: fleet backup restore DIR --gone ${node}`,
+  library: {
+    fix: ({ node }) =>
+      `Bring ${node} back, with its host in the inventory. If it is lost, call restoreBackup with it in the option gone.`,
+  },
+  example: { volumes, node: 'agent1', reason: 'agent1 does not answer' },
+});
+
+type NoMoment = Extract<Settled, { failure: string }> & {
+  readonly volumes: Claims;
+  readonly limitS: number;
+  /** The pod whose probe sets the limit. */
+  readonly probed: string | undefined;
+};
+
+function noMomentTexts(details: NoMoment): readonly [reason: string, fix: string] {
+  if (details.failure === 'written')
+    return [
+      'something other than its pods writes to it, so a pause does not help',
+      'Stop that program during the backup.',
+    ];
+  const changed = `the ${formatBytes(details.neededBytes)} that changed during the first pass`;
+  if (details.failure === 'full')
+    return [
+      `${changed} need a copy on the node, which can spare ${formatBytes(details.roomBytes)}`,
+      'Free space on its disk, or save when the application writes less.',
+    ];
+  const limit = formatDuration(details.limitS * 1000);
+  return details.probed === undefined
+    ? [
+        `${changed} were not copied within the longest pause, ${limit}`,
+        'Save when the application writes less.',
+      ]
+    : [
+        `${changed} were not copied within ${limit}, and a probe would end the pod ${details.probed} in a longer pause`,
+        'Raise the failureThreshold of its liveness probe, or save when the application writes less.',
+      ];
+}
+
+export const noMoment = volumesNotSaved.variant({
+  message: (details: NoMoment) =>
+    `${claimsText(details.volumes)} could not be saved: ${noMomentTexts(details)[0]}`,
+  fix: (details) => `${noMomentTexts(details)[1]} ${orExclude}`,
+  example: { failure: 'late', neededBytes: 9e9, volumes, limitS: 16.8, probed: 'shop/db-0' },
+});
+
+export const backupIncomplete = declareError('BACKUP_INCOMPLETE', {
+  explanation:
+    'A backup was written, and lacks volumes. It does not count for `status` and `--keep`. A restore from its directory takes these volumes from an older backup.',
+  message: ({ path, failed }: { path: string; failed: readonly string[] }) =>
+    `${oneLine(path)} is written, and lacks ${nameList(failed, 12)}; no older backup was deleted`,
+  fix: 'Fix the errors above, and save again.',
+  example: { path, failed: ['shop/data-db-0'] },
+});
+
+export const backupLacks = backupIncomplete.variant({
+  message: ({ path, failed }: { path: string; failed: readonly string[] }) =>
+    `${oneLine(path)} lacks ${nameList(failed, 12)}`,
+  fix: 'If an older backup has them, name the directory that has both.',
+  example: { path, failed: ['shop/data-db-0'] },
+});
+
+export const storageLeftOut = declareError('NOT_IN_BACKUP', {
+  explanation: 'A backup has only the datastore of k3s and the local-path volumes. This is a warning.',
+  message: ({ claims }: { claims: readonly string[] }) =>
+    `the backup leaves out other kinds of storage: ${nameList(claims, 12)}`,
+  fix: 'Save them with the tools of that storage. With the claims in backup_exclude this is no warning.',
+  example: { claims: ['media/films'] },
+});
+
+export const databaseLeftOut = storageLeftOut.variant({
+  message: 'the backup leaves out the external database, which has all objects of the cluster',
+  fix: 'Save it with its own tools, and restore it before the backup.',
+});
+
+export const hostLeftOut = storageLeftOut.variant({
+  message: ({ host, reason }: { host: string; reason: string }) =>
+    `the backup leaves out ${host}, which is down and has no volume to save: ${reason}`,
+  fix: 'See fleet status.',
+  example: { host: 'agent2', reason: 'connection refused' },
+});
+
+export const copyIsPlain = plainMove.variant({
+  message: ({ host, volumes }: { host: string; volumes: Claims }) =>
+    `the tar of ${host} keeps neither extended attributes nor holes, nor the times of directories, so the backup of ${claimsText(volumes)} has none`,
+  fix: 'If the application needs them, install GNU tar there: the package tar.',
+  example: { host: 'agent2', volumes },
+});
+
+export const snapshotLeft = declareError('SNAPSHOT_LEFT', {
+  explanation: 'The snapshot of a backup could not be deleted from its server. This is a warning.',
+  message: ({ name, reason }: { name: string; reason: string }) =>
+    `${name} is still on its server: ${reason}`,
+  fix: 'The next backup deletes it.',
+  example: { name: 'fleet-backup-server1-1763682000', reason: 'server1 does not answer' },
+});
+
+export const backupDamaged = declareError('BACKUP_DAMAGED', {
+  explanation:
+    'A file of a backup is missing or changed. A restore checks the files that it needs before it changes anything.',
+  message: ({ file, reason }: { file: string; reason: string; claim?: string | undefined }) =>
+    `${oneLine(file)} is damaged: ${reason}`,
+  fix: ({ claim }) =>
+    `Name another copy of this backup, or an older one of fleet backup ls.${claim ? ` To restore all but this volume, add -e backup_exclude=${quote(claim)}.` : ''}`,
+  example: {
+    file: `${path}/shop_data-db-0.tar.age`,
+    reason: 'its checksum differs',
+    claim: 'shop/data-db-0',
+  },
+});
+
+export const backupFormatNewer = declareError('BACKUP_FORMAT', {
+  explanation: 'A newer version of fleet has written the backup.',
+  message: ({ path, format }: { path: string; format: number }) =>
+    `${oneLine(path)} has format ${format}, and this fleet knows only format ${backupFormat}`,
+  fix: 'Update fleet.',
+  example: { path, format: backupFormat + 1 },
+});
+
+export const noBackupFound = declareError('BACKUP_UNKNOWN', {
+  explanation: 'A directory has no backup that the restore can use.',
+  message: ({ path, name }: { path: string; name: string; others: readonly string[] }) =>
+    `${oneLine(path)} has no backup of the cluster ${name}`,
+  fix: ({ others }) =>
+    others.length === 0
+      ? 'Name the directory that fleet backup save --to has got, or a backup in it.'
+      : `If the cluster had another name, give its directory: ${oneLine(nameList(others))}`,
+  example: { path: '/backup', name: 'shop', others: ['/backup/staging'] },
+});
+
+export const snapshotNotInBackup = noBackupFound.variant({
+  message: ({ path }: { path: string }) =>
+    `no server has data, and ${oneLine(path)} has no snapshot, because its cluster had an external database`,
+  fix: 'Restore that database, set its datastore-endpoint in the inventory, and run again.',
+  example: { path },
+});
+
+function replacing(backup: string): string {
+  return `fleet reset --keep-volumes, then fleet backup restore ${quote(backup)}`;
+}
+
+export const backupOfOtherCluster = declareError('BACKUP_OF_OTHER_CLUSTER', {
+  explanation:
+    'The hosts run another cluster than that of the backup, as after `fleet up` on empty machines. A restore never resets a cluster that lives.',
+  message: ({ path, isNamesake }: { path: string; isNamesake: boolean }) =>
+    `these hosts run another cluster than that of ${oneLine(path)}${isNamesake ? ': fleet up has made a new one since' : ', with another name'}`,
+  fix: ({ path, isNamesake }) =>
+    `${isNamesake ? '' : 'Check the inventory and the path. '}To replace the present cluster, which deletes its objects: ${replacing(path)}.${isNamesake ? ' To keep it, and fill some of its claims: --claim NAMESPACE/NAME.' : ''}`,
+  library: {
+    fix: 'To replace the present cluster, call reset with the option keepVolumes, then restoreBackup. To fill some of its claims, set the option claims.',
+  },
+  example: { path, isNamesake: true },
+});
+
+export const earlierClusterFound = backupOfOtherCluster.variant({
+  message: ({ path }: { path: string }) =>
+    `${oneLine(path)} is of another cluster with the same name, and is not used`,
+  fix: ({ path }) => `If fleet up has replaced that cluster, and you want it back: ${replacing(path)}`,
+  example: { path },
+});
+
+export const claimNotInBackup = declareError('CLAIM_UNKNOWN', {
+  explanation:
+    'A claim that is to be restored must be in the backup, and have a local-path volume in the cluster.',
+  message: ({ claim }: { claim: string; similar: string | undefined }) =>
+    `the backup has no claim ${JSON.stringify(claim)}`,
+  fix: ({ similar }) =>
+    `${similar === undefined ? 'Write NAMESPACE/NAME.' : `Did you mean ${similar}?`} fleet backup ls --output json lists the claims of each backup.`,
+  example: { claim: 'data-db-0', similar: 'shop/data-db-0' },
+});
+
+export const claimWithoutVolume = claimNotInBackup.variant({
+  message: ({ claim, found }: { claim: string; found: { readonly volume: string } | undefined }) =>
+    found === undefined ? `the cluster has no claim ${claim}` : `the claim ${claim} has no local-path volume`,
+  fix: ({ found }) =>
+    found === undefined
+      ? 'Create it first, with its workload: for example with fleet up. Then run again.'
+      : 'A claim of the class local-path gets its volume when a pod uses it. Start that pod, and run again.',
+  example: { claim: 'shop/data-db-0', found: undefined },
+});
+
+export const claimsMadeAgain = declareError('CLAIM_NOT_RESTORED', {
+  explanation:
+    'A restore leaves claims of the backup as they are, although they were deleted, may have begun anew, or belong to a restored one. It fills them on request. This is a warning.',
+  message: ({ claims }: { claims: readonly string[] }) =>
+    `claims of the backup were deleted or made again since: ${nameList(claims, 12)}`,
+  fix: ({ claims }) =>
+    `To get the data of one back, create it with fleet up if it is missing, and add --claim ${quote(claims[0] ?? '')}`,
+  library: {
+    fix: 'To get the data of one back, create it if it is missing, and name it in the option claims.',
+  },
+  example: { claims: ['shop/data-db-0'] },
+});
+
+export const volumesBegunAnew = claimsMadeAgain.variant({
+  message: ({ claims }: { claims: readonly string[] }) =>
+    `claims have data, but have got another node or disk since the backup, where their pods may have begun anew: ${nameList(claims, 12)}`,
+  fix: ({ claims }) => `Unless you have restored or moved them, add --claim ${quote(claims[0] ?? '')}`,
+  library: { fix: 'Unless you have restored or moved them, name them in the option claims.' },
+  example: { claims: ['shop/data-db-0'] },
+});
+
+export const momentsMixed = claimsMadeAgain.variant({
+  message: ({ volumes }: { volumes: Claims }) =>
+    `a pod uses ${claimsText(volumes)} together, and they will not be of one moment`,
+  fix: 'If they depend on each other, as a database and its log do, name one backup, and each claim with --claim.',
+  library: { fix: 'If they depend on each other, name one backup, and each claim in the option claims.' },
+  example: { volumes },
+});
+
+export const volumesKept = refillStopped.variant({
+  message: ({ name, reason, volumes }: { name: string; reason: string | undefined; volumes: Claims }) =>
+    `${name} keeps ${claimsText(volumes)}, whose data may be newer than the backup: ${reason ?? 'it is a node, and not in the inventory'}`,
+  fix: ({ name }) =>
+    `Bring it back, with its host in the inventory. Only if it is off and permanently lost: --gone ${name}`,
+  library: {
+    fix: ({ name }) =>
+      `Bring it back. Only if it is off and permanently lost, add ${name} to the option gone.`,
+  },
+  example: { name: 'agent1', reason: 'agent1 does not answer', volumes },
+});
+
+export const noNodeForBackup = refillStopped.variant({
+  message: ({ volumes, unfit }: NoTarget) =>
+    [
+      `no node can take ${claimsText(volumes)}:`,
+      ...atMost(
+        unfit.map(({ host, reason }) => `${host}: ${reason}`),
+        'host',
+      ),
+    ].join('\n'),
+  fix: 'Remove one of these obstacles, or add a machine to the inventory, and run again.',
+  example: { host: 'agent1', volumes, unfit: [{ host: 'agent2', reason: 'it is cordoned' }] },
+});
+
+export const volumesWithoutCopy = volumeDataMissing.variant({
+  message: ({ volumes }: { volumes: Claims }) =>
+    `the data of ${claimsText(volumes)} is missing, and is excluded or not in the backup`,
+  fix: ({ volumes: [first] }) =>
+    `If another backup has it, restore that with --claim ${quote(first?.claim ?? '')}. ${emptyVolumeAdvice(first?.claim)}`,
+  example: { volumes },
+});
+
+export const goneNodeAlive = goneHostReachable.variant({
+  message: ({ node }: { node: string }) => `the node ${node} still reports to the cluster, so it is not gone`,
+  fix: 'Repair its SSH login, or switch the machine off: its pods still write to its volumes.',
+  example: { node: 'agent1' },
+});
+
+export const restoredNotRunning = stillUnhealthy.variant({
+  message: ({ waitMs, reasons }: { waitMs: number; reasons: readonly string[] }) =>
+    `the data is restored, but after ${formatDeadline(waitMs)} not all workloads run:\n${atMost(reasons, 'problem').join('\n')}`,
+  fix: 'Fix these problems, and wait with fleet status --wait. The restore need not be repeated.',
+  library: {
+    fix: 'Fix these problems, and call status with the option waitMs. The restore need not be repeated.',
+  },
+  example: { waitMs: 600_000, reasons: ['pod shop/db-0: the image postgres:15 cannot be pulled'] },
+});

@@ -1,0 +1,120 @@
+import { createHash } from 'node:crypto';
+import { existsSync, readdirSync } from 'node:fs';
+import { open, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { FleetError } from '../../core/errors.ts';
+import { hasEnded, replaceFile } from '../../core/local-system.ts';
+import { makeFolder } from '../../core/make-folder.ts';
+import { whyFailed } from '../../core/system-failure.ts';
+import { fileUnwritable } from '../../engine/actions/error-codes.ts';
+import { localFile } from '../../engine/transfer/local-file.ts';
+import type { EncryptionKeys } from '../snapshots/age-thread/messages.ts';
+import { throughAge } from '../snapshots/age-thread/through-age.ts';
+import type { Backup } from './folder.ts';
+import { type BackupFile, type BackupIndex, backupName, indexName } from './format.ts';
+
+/** The group is the ID of the process that writes it. */
+const unfinishedName = /^\.unfinished-(\d+)-\d+$/;
+
+const flushEveryBytes = 128 * 1024 * 1024;
+
+/** A backup that is being written. It is hidden until it is finished. */
+export class NewFolder {
+  readonly path: string;
+  readonly #keys: EncryptionKeys;
+
+  /** @param parent the directory of the cluster @throws FleetError FOLDER_UNMAKABLE */
+  constructor(
+    private readonly parent: string,
+    keys: EncryptionKeys,
+  ) {
+    this.#keys = keys;
+    this.path = join(parent, `.unfinished-${process.pid}-${Date.now()}`);
+    makeFolder(this.path, 0o700);
+  }
+
+  /** Deletes what killed runs have left. */
+  async removeOthers(): Promise<void> {
+    for (const name of readdirSync(this.parent)) {
+      const pid = unfinishedName.exec(name)?.[1];
+      if (pid !== undefined && hasEnded(Number(pid)))
+        await rm(join(this.parent, name), { recursive: true, force: true });
+    }
+  }
+
+  /** No plain text reaches the disk. @throws FleetError FILE_UNWRITABLE */
+  add(name: string, chunks: AsyncIterable<Buffer>): Promise<BackupFile> {
+    return this.#writing(name, async (path) => {
+      const hash = createHash('sha256');
+      let sizeBytes = 0;
+      const file = await open(path, 'wx', 0o600);
+      // Meanwhile, so that little is left for the end. An error of a flush is reported only once.
+      let flushed = Promise.resolve();
+      async function* summed(sealed: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+        for await (const chunk of sealed) {
+          hash.update(chunk);
+          sizeBytes += chunk.length;
+          if (sizeBytes % flushEveryBytes < chunk.length) {
+            await flushed;
+            flushed = file.datasync();
+            flushed.catch(() => {});
+          }
+          yield chunk;
+        }
+        await flushed;
+      }
+      const output = file.createWriteStream({ flush: true, highWaterMark: 4 * 1024 * 1024 });
+      await pipeline(summed(throughAge(this.#keys, chunks)), output);
+      return { name, sizeBytes, sha256: hash.digest('hex') };
+    });
+  }
+
+  /** For a file that something else has written into it. */
+  async describe(name: string): Promise<BackupFile> {
+    const { size, sha256 } = await localFile(join(this.path, name));
+    return { name, sizeBytes: size, sha256 };
+  }
+
+  async remove(name: string): Promise<void> {
+    await rm(join(this.path, name), { force: true });
+  }
+
+  /** The backup is on the disk afterwards, so that older ones may go. */
+  finish(content: Omit<BackupIndex, 'name'>): Promise<Backup> {
+    return this.#writing(indexName, async (indexPath) => {
+      const stem = backupName(new Date(content.createdAt));
+      let name = stem;
+      for (let number = 2; existsSync(join(this.parent, name)); number += 1) name = `${stem}-${number}`;
+      const { format, ...rest } = content;
+      const index = { format, name, ...rest };
+      await writeFile(indexPath, `${JSON.stringify(index, undefined, 2)}\n`, { mode: 0o600, flush: true });
+      const path = join(this.parent, name);
+      await flushFolder(this.path);
+      await replaceFile(this.path, path);
+      await flushFolder(this.parent);
+      return { ...index, path, isDamaged: false };
+    });
+  }
+
+  /** Does nothing after `finish`. */
+  async discard(): Promise<void> {
+    await rm(this.path, { recursive: true, force: true, maxRetries: 3 });
+  }
+
+  async #writing<Result>(name: string, write: (path: string) => Promise<Result>): Promise<Result> {
+    const path = join(this.path, name);
+    try {
+      return await write(path);
+    } catch (cause) {
+      throw new FleetError({ ...fileUnwritable({ path, target: path, reason: whyFailed(cause) }), cause });
+    }
+  }
+}
+
+/** Windows and some network file systems cannot flush a directory. */
+async function flushFolder(path: string): Promise<void> {
+  const folder = await open(path).catch(() => undefined);
+  await folder?.sync().catch(() => {});
+  await folder?.close();
+}

@@ -1,0 +1,112 @@
+import { FleetErrors } from '../../core/errors.ts';
+import { oneLine } from '../../core/wording.ts';
+import { note, type OperationContext, warn, warnAll } from '../operation/context.ts';
+import { type LoadedCluster, refuseLimit } from '../operation/loaded-cluster.ts';
+import type { HostQueries } from '../operation/query-hosts.ts';
+import { type RunOutcome, succeeded } from '../operation/run.ts';
+import type { RestoreOutcome } from '../restore/restore.ts';
+import { openToken } from '../snapshots/sealed-token.ts';
+import { doubtsAbout } from './doubts.ts';
+import { requireIntact } from './folder.ts';
+import { confirmOutline, linesOfOutline } from './outline.ts';
+import { OpenFiles, planRefills } from './refills.ts';
+import { blockHostPaths, joinMachines, resetCluster } from './restore-machines.ts';
+import { needsNow, planRestore, type RestorePlan, type RestoreRequest } from './restore-plan.ts';
+import { errorsOf, type RestoredVolume, restoreVolumes } from './restore-volumes.ts';
+import { type BackupRestoreOptions, querying, type Restoring } from './restoring.ts';
+
+export interface BackupRestoreOutcome extends RunOutcome {
+  /** Set after a successful restore. */
+  readonly restored?: {
+    /** Set if the cluster was lost. */
+    readonly snapshot: RestoreOutcome['restored'];
+    readonly joined: readonly string[];
+    readonly volumes: readonly RestoredVolume[];
+  };
+}
+
+/**
+ * Restores the snapshot if the cluster is lost, joins empty machines, and puts back the volumes whose data is gone. Requires the name of the
+ * cluster. Each stage looks anew, so the same call continues after an interruption.
+ * @throws FleetErrors for the volumes that it cannot bring back, after it has restored the others
+ */
+export async function restoreBackup(
+  given: LoadedCluster,
+  options: BackupRestoreOptions,
+  context: OperationContext,
+): Promise<BackupRestoreOutcome> {
+  refuseLimit(given, { operation: 'restore' });
+  const files = new OpenFiles(options);
+  const plan = await querying(given, context, async (query) => {
+    const planned = await planRestore(given, query, options, context);
+    await openFiles(planned, files);
+    for (const warning of await doubtsAbout(planned, query, options)) warn(context, warning);
+    return withTargets(given, query, planned, files, options);
+  });
+  const approval = await approve({ loaded: given, plan, options, context });
+  if (options.dryRun || !succeeded(approval)) return approval;
+
+  await querying(given, context, (query) => blockHostPaths(query, plan, context));
+  const reset = plan.snapshotOf && (await resetCluster({ loaded: given, plan, options, context }));
+  if (reset !== undefined && !succeeded(reset)) return { ...reset, restored: undefined };
+  const tokenFile = reset?.restored?.tokenFile;
+  // Until the user has put it into the inventory.
+  const token = tokenFile === undefined ? undefined : await openToken(tokenFile, {});
+  const loaded = token === undefined ? given : await given.withVariables({ token }, context);
+  const restoring = { loaded, plan, options, context };
+  const joined = await joinMachines(restoring);
+  if (joined !== undefined && !succeeded(joined)) return joined;
+  const { volumes, ...refilled } = await restoreVolumes(
+    restoring,
+    files,
+    joined === undefined ? plan.survey : undefined,
+  );
+  if (!succeeded(refilled)) return refilled;
+  return {
+    ...(volumes.length === 0 ? approval : refilled),
+    restored: { snapshot: reset?.restored, joined: plan.joining, volumes },
+  };
+}
+
+async function openFiles({ snapshotOf, needs }: RestorePlan, files: OpenFiles): Promise<void> {
+  if (snapshotOf?.snapshot !== undefined) {
+    await requireIntact(snapshotOf, snapshotOf.token);
+    await files.open(snapshotOf, snapshotOf.snapshot);
+  }
+  await files.openAll(needs);
+}
+
+/** Unless machines join first, the plan can name each volume's node, and those that no node can take. */
+async function withTargets(
+  loaded: LoadedCluster,
+  query: HostQueries,
+  plan: RestorePlan,
+  files: OpenFiles,
+  { claims = [] }: RestoreRequest,
+): Promise<RestorePlan> {
+  const { survey, machines } = plan;
+  if (survey === undefined || plan.joining.length > 0 || plan.finishes) return plan;
+  const all = needsNow(loaded, survey, plan.all, claims, plan.lostNodes);
+  const { refills, errors } = await planRefills(loaded, query, all, { survey, files, stamp: '', claims });
+  const needs = all.flatMap((need) => {
+    if (need.next !== 'restore' && need.next !== 'bind') return need;
+    const { to } = refills.find(({ volumes }) => volumes.some(({ name }) => name === need.volume.name)) ?? {};
+    const on = machines.find(({ host }) => host.name === to?.host);
+    return on === undefined ? [] : { ...need, on };
+  });
+  return { ...plan, needs, obstacles: errors };
+}
+
+/** @throws FleetErrors for the volumes that the restore cannot bring back, unless it has other work */
+async function approve({ loaded, plan, options, context }: Restoring): Promise<RunOutcome> {
+  const [outline, errors] = [linesOfOutline(plan), [...errorsOf(plan.needs), ...(plan.obstacles ?? [])]];
+  if (outline.length + errors.length === 0) note(context, 'Nothing to restore: no volume has lost its data.');
+  if (outline.length > 0 && !options.dryRun) warnAll(context, errors);
+  const outcome: RunOutcome =
+    outline.length === 0
+      ? { status: 'unchanged', errors: [], plan: [] }
+      : await confirmOutline(loaded, plan.server, outline, options, context);
+  if (options.dryRun || outline.length === 0) FleetErrors.throwIfAny(errors);
+  else if (options.approved) for (const { text } of outline) note(context, `To do: ${oneLine(text)}`);
+  return outcome;
+}

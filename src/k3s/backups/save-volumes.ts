@@ -1,0 +1,187 @@
+import pLimit from 'p-limit';
+import { formatDuration } from '../../core/duration-text.ts';
+import { FleetError } from '../../core/errors.ts';
+import { groupBy } from '../../core/grouping.ts';
+import { formatBytes, nameList } from '../../core/wording.ts';
+import { note, type OperationContext, warn } from '../operation/context.ts';
+import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
+import type { HostQueries } from '../operation/query-hosts.ts';
+import { type Claims, volumeDataMissing } from '../volumes/error-codes.ts';
+import { pinnedVolumes } from '../volumes/facts/pinned-volumes.ts';
+import { groupsOf } from '../volumes/groups.ts';
+import { claimsText } from '../volumes/rules/move.ts';
+import { type Copied, copyVolumes } from './copy-volumes.ts';
+import { copyIsPlain, hostLeftOut, nodeNotReached, storageLeftOut, volumesNotSaved } from './error-codes.ts';
+import { probedPods } from './facts.ts';
+import { type BackupIndex, bytesOf, filesOfVolume, type SavedVolume } from './format.ts';
+import type { NewFolder } from './new-folder.ts';
+import {
+  askApi,
+  exclusionOf,
+  type Machine,
+  type PlacedVolume,
+  type Survey,
+  surveyCluster,
+} from './survey.ts';
+
+/** Which volumes a backup has, and what it says about the others. */
+
+interface Selection {
+  /** Each is one moment. */
+  readonly groups: readonly { readonly machine: Machine; readonly volumes: readonly PlacedVolume[] }[];
+  readonly failures: readonly Failure[];
+  readonly leftOut: readonly string[];
+}
+
+interface Failure {
+  readonly volumes: Claims;
+  readonly error: FleetError;
+}
+
+function select(loaded: LoadedCluster, survey: Survey, context: OperationContext): Selection {
+  const { machines, volumes, claims } = survey;
+  const isExcluded = exclusionOf(loaded);
+  const others = claims.filter((one) => one.volume && !volumes.some(({ name }) => name === one.volume));
+  const unbound = others.filter(({ claim, isLost }) => isLost && !isExcluded(claim));
+  const leftOut = [
+    ...volumes.filter(({ claim }) => isExcluded(claim)),
+    ...others.filter((one) => !unbound.includes(one)),
+  ].map(({ claim }) => claim);
+  const [excluded, foreign] = [leftOut.filter(isExcluded), leftOut.filter((claim) => !isExcluded(claim))];
+  if (excluded.length > 0) note(context, `Left out by backup_exclude: ${nameList(excluded, 12)}.`);
+  if (foreign.length > 0) warn(context, storageLeftOut({ claims: foreign }));
+  const wanted = volumes.filter(({ claim }) => !isExcluded(claim));
+  for (const { host, node, failed } of machines)
+    if (failed !== undefined && !wanted.some((volume) => volume.node === node))
+      warn(context, { ...hostLeftOut({ host: host.name, reason: failed.message }), host: host.name });
+  const groups: Selection['groups'][number][] = [];
+  const failures = unbound.map(({ claim, volume: name }): Failure => {
+    const volumes = [{ name, claim }];
+    return {
+      volumes,
+      error: new FleetError(volumesNotSaved({ volumes, reason: 'it has no PersistentVolume' })),
+    };
+  });
+  for (const onNode of groupBy(wanted, ({ node }) => node)) {
+    const { node } = onNode[0];
+    const machine = machines.find((one) => one.node === node);
+    const host = machine?.host.name;
+    if (machine === undefined || machine.failed !== undefined) {
+      const problem = nodeNotReached({ volumes: onNode, node, reason: machine?.failed?.message });
+      failures.push({ volumes: onNode, error: new FleetError({ ...problem, host }) });
+      continue;
+    }
+    const missing = onNode.filter(({ path }) => machine.contents.get(path) === 'missing');
+    if (missing.length > 0) {
+      const lost = missing.map(({ name, claim, path }) => ({ claim: claim || name, path, host }));
+      failures.push({
+        volumes: missing,
+        error: new FleetError({ ...volumeDataMissing({ volumes: lost }), host }),
+      });
+    }
+    const present = onNode.filter((volume) => !missing.includes(volume));
+    groups.push(...groupsOf(present, survey.scheduling).map(({ volumes }) => ({ machine, volumes })));
+  }
+  return { groups, failures, leftOut };
+}
+
+/** For `--check`. @returns the errors that a backup would have now */
+export function previewVolumes(
+  loaded: LoadedCluster,
+  survey: Survey,
+  context: OperationContext,
+): readonly FleetError[] {
+  const { groups, failures } = select(loaded, survey, context);
+  for (const { machine, volumes } of groups)
+    note(context, `${machine.host.name}: would save ${claimsText(volumes)}`);
+  return failures.map(({ error }) => error);
+}
+
+interface Saving {
+  readonly query: HostQueries;
+  /** Its API answers. */
+  readonly server: string;
+  readonly folder: NewFolder;
+  /** Its key takes 256 MB for each file that is begun. */
+  readonly hasPassphrase: boolean;
+}
+
+interface SavedVolumes extends Pick<BackupIndex, 'nodes' | 'volumes' | 'failed' | 'leftOut'> {
+  readonly errors: readonly FleetError[];
+  /** The claims of the cluster, and the names of its PersistentVolumes. */
+  readonly existing: ReadonlySet<string>;
+}
+
+/** Each has a thread that encrypts, with its memory. More would lengthen each first pass, and with it the pause. */
+const nodesAtOnce = 2;
+
+/** A volume that fails does not keep the others from being saved. @throws FleetError FILE_UNWRITABLE */
+export async function saveVolumes(
+  loaded: LoadedCluster,
+  { server, hasPassphrase, ...saving }: Saving,
+  context: OperationContext,
+): Promise<SavedVolumes> {
+  const { query } = saving;
+  const survey = await surveyCluster(loaded, query, server);
+  const { groups, leftOut, failures: known } = select(loaded, survey, context);
+  const saved: SavedVolume[] = [];
+  const failures = [...known];
+  const listPods = () => askApi(query, server, probedPods);
+  const stop = new AbortController();
+  const saveAll = async (onNode: Selection['groups']): Promise<void> => {
+    for (const { machine, volumes } of onNode) {
+      if (stop.signal.aborted || context.signal.aborted) return;
+      const { host, node: nodeName } = machine;
+      note(context, `${host.name}: saving ${claimsText(volumes)}`);
+      try {
+        const copied = await copyVolumes({
+          ...saving,
+          node: nodeViewOf(loaded, host),
+          nodeName,
+          volumes,
+          listPods,
+        });
+        saved.push(...copied.volumes);
+        note(context, `${host.name}: ${savedText(copied)}`);
+        if (copied.volumes.some(({ isGnu }) => !isGnu))
+          warn(context, copyIsPlain({ host: host.name, volumes }));
+      } catch (cause) {
+        if (!(cause instanceof FleetError) || cause.code === 'FILE_UNWRITABLE') {
+          stop.abort();
+          throw cause;
+        }
+        // The claim of a job may have been deleted meanwhile.
+        const remaining = await askApi(query, server, pinnedVolumes).catch(() => survey.pinned);
+        if (remaining.some(({ name }) => volumes.some((one) => one.name === name)))
+          failures.push({ volumes, error: notSaved(volumes, cause).within({ host: host.name }) });
+      }
+    }
+  };
+  await pLimit(hasPassphrase ? 1 : nodesAtOnce).map(
+    groupBy(groups, ({ machine }) => machine.host.name),
+    saveAll,
+  );
+  return {
+    nodes: survey.machines.map(({ host, node }) => ({ host: host.name, node })),
+    volumes: saved.sort((one, other) => one.claim.localeCompare(other.claim)),
+    failed: failures.flatMap(({ volumes }) => volumes.map(({ name, claim }) => claim || name)),
+    leftOut: [...leftOut],
+    errors: failures.map(({ error }) => error),
+    existing: new Set([
+      ...survey.claims.map(({ claim }) => claim),
+      ...survey.volumes.map(({ name }) => name),
+    ]),
+  };
+}
+
+function notSaved(volumes: Claims, cause: FleetError): FleetError {
+  return cause.code === 'VOLUME_NOT_SAVED'
+    ? cause
+    : new FleetError({ ...volumesNotSaved({ volumes, reason: cause.message }), cause });
+}
+
+function savedText({ volumes, pause }: Copied): string {
+  const paused =
+    pause === undefined ? 'no pause' : `paused ${nameList(pause.pods)} for ${formatDuration(pause.ms)}`;
+  return `saved ${claimsText(volumes)}: ${formatBytes(bytesOf(volumes.flatMap(filesOfVolume)))}, ${paused}`;
+}

@@ -1,0 +1,169 @@
+import { readdirSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { generateIdentity, identityToRecipient } from 'age-encryption';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { listBackups, loadCluster, restoreBackup, saveBackup, status } from '../../../src/index.ts';
+import { variant } from '../../fleet/variants.ts';
+import { reinstall } from '../../up/bank-cluster.ts';
+import { clusterNodes, type Lab, on, startLab } from '../../up/lab.ts';
+import { screenOf } from '../../up/shop.ts';
+
+const vars = { cluster_context: 'shop' };
+const clusterId = async (lab: Lab, server = 'server-1'): Promise<string> =>
+  JSON.parse(await on(lab, server, 'cat /etc/rancher/k3s/fleet-cluster.json')).cluster;
+
+async function keysFor({ nodes }: Lab) {
+  const identity = await generateIdentity();
+  const [key, to] = [join(nodes.directory, 'key.txt'), join(nodes.directory, 'backups')];
+  await writeFile(key, identity);
+  const recipient = await identityToRecipient(identity);
+  return {
+    key,
+    to,
+    recipient,
+    save: `backup save --to ${to} --recipient ${recipient}`,
+    restore: (path = to) => `backup restore ${path} --identity ${key} --yes --confirm shop`,
+  };
+}
+
+describe('the backup of a cluster', () => {
+  let lab: Lab;
+  let keys: Awaited<ReturnType<typeof keysFor>>;
+  let firstUp: string;
+
+  beforeAll(async () => {
+    lab = await startLab({ servers: 1, agents: 1, vars });
+    keys = await keysFor(lab);
+    firstUp = await screenOf(lab, 'up --yes');
+  });
+  afterAll(() => lab?.stop());
+
+  test('shows in status, and brings back all machines with one command', async () => {
+    expect(firstUp).toContain('It has no backup yet: fleet backup save --to DIR\n');
+    expect(await screenOf(lab, 'status -e backup_max_age=26h', 1)).toMatch(
+      /Last backup: none.*BACKUP_TOO_OLD/s,
+    );
+    const { stdout } = await lab.cli.run(keys.save.split(' '), { expect: 0 });
+    expect(stdout.split('\n').at(-2)).toMatch(/backups\/shop\/\d{4}-\d\d-\d\dT\d{6}Z$/);
+    const id = await clusterId(lab);
+    await Promise.all(['server-1', 'agent-1'].map((name) => reinstall(lab.nodes, name)));
+    expect(await screenOf(lab, `backup restore ${keys.to} --identity ${keys.key} --check`, 2)).toMatch(
+      /reset the cluster to the backup of .*join agent-1/is,
+    );
+    await screenOf(lab, keys.restore());
+    expect(await clusterId(lab)).toBe(id);
+    expect(await clusterNodes(lab.cli, 'shop')).toMatchObject({
+      'server-1': { ready: true },
+      'agent-1': { ready: true },
+    });
+    expect(await screenOf(lab, 'status -e backup_max_age=26h')).toMatch(/Last backup: .* ago/);
+    await screenOf(lab, 'plan');
+  });
+
+  test('is saved with --all, and saved, listed and restored by the library', variant, async () => {
+    await screenOf(lab, `${keys.save} --all`);
+    vi.stubEnv('HOME', lab.cli.home);
+    const cluster = await loadCluster(lab.nodes.inventoryPath);
+    const backup = await saveBackup(cluster, { to: keys.to, passphrase: 'correct horse', keep: 1 });
+    expect(await listBackups(keys.to)).toEqual({ backups: [backup], errors: [] });
+    expect((await status(cluster)).lastBackup).toEqual({ createdAt: backup.createdAt, path: backup.path });
+    await reinstall(lab.nodes, 'agent-1');
+    const options = { path: keys.to, passphrase: 'correct horse', clusterName: 'shop' };
+    const confirm = vi.fn(() => true);
+    expect(await restoreBackup(cluster, { ...options, confirm })).toEqual({
+      changed: true,
+      wasReset: false,
+      joinedHosts: ['agent-1'],
+      volumes: [],
+    });
+    expect(JSON.stringify(confirm.mock.calls)).toContain('join agent-1');
+    expect(await restoreBackup(cluster, { ...options, confirm })).toMatchObject({ changed: false });
+    vi.unstubAllEnvs();
+  });
+
+  test('does not replace the cluster that up has made meanwhile, and says how to', variant, async () => {
+    await screenOf(lab, keys.save);
+    const id = await clusterId(lab);
+    await Promise.all(['server-1', 'agent-1'].map((name) => reinstall(lab.nodes, name)));
+    await screenOf(lab, 'up --yes -e token=another-token');
+    await lab.nodes.writeInventory({ token: 'another-token' });
+    const advice = /BACKUP_OF_OTHER_CLUSTER.*fleet reset --keep-volumes, then fleet backup restore (\S+Z)/s;
+    const [, path = ''] = advice.exec(await screenOf(lab, keys.restore(), 1)) ?? [];
+    const before = readdirSync(join(keys.to, 'shop'));
+    await screenOf(lab, `${keys.save} --keep 1`);
+    expect(readdirSync(join(keys.to, 'shop'))).toEqual([...before, expect.any(String)]);
+    expect(advice.exec(await screenOf(lab, keys.restore()))?.[1]).toBe(path);
+    await screenOf(lab, 'reset --keep-volumes --yes --confirm shop');
+    expect(await screenOf(lab, keys.restore(path))).toContain(
+      'The cluster has the token of the snapshot again',
+    );
+    expect(await clusterId(lab)).toBe(id);
+    expect(await clusterNodes(lab.cli, 'shop')).toMatchObject({ 'agent-1': { ready: true } });
+  });
+});
+
+test(
+  'a restore of three servers names recover while one has the data, and goes on after a kill',
+  variant,
+  async () => {
+    await using lab = await startLab({ servers: 3, vars });
+    const keys = await keysFor(lab);
+    await lab.cli.up();
+    await screenOf(lab, keys.save);
+    const id = await clusterId(lab);
+    await reinstall(lab.nodes, 'server-3');
+    expect(await screenOf(lab, keys.restore())).not.toContain('reset the cluster');
+    await Promise.all(['server-2', 'server-3'].map((name) => reinstall(lab.nodes, name)));
+    expect(await screenOf(lab, keys.restore(), 1)).toMatch(/fleet recover.*nothing was changed/s);
+    await reinstall(lab.nodes, 'server-1');
+    const args = [...keys.restore().split(' '), '--output', 'json'];
+    for (const step of ['k3s_restore_reset', 'k3s_service', 'k3s_install']) {
+      const running = lab.cli.start(args, { env: { FLEET_LOCK_LEASE: '6' } });
+      await running.until((event) => event.kind === 'task-finished' && event.step === step);
+      running.kill('SIGKILL');
+      await running.ended;
+    }
+    await screenOf(lab, keys.restore());
+    expect(await clusterId(lab, 'server-3')).toBe(id);
+    expect(Object.values(await clusterNodes(lab.cli, 'shop')).map(({ voter }) => voter)).toEqual([
+      true,
+      true,
+      true,
+    ]);
+    await screenOf(lab, 'status');
+  },
+);
+
+test(
+  'a restore on a new server leaves an unreachable agent its Node, unless it is gone',
+  variant,
+  async () => {
+    await using lab = await startLab({ servers: 1, agents: 1, vars: { ...vars, workload_timeout: 60 } });
+    const keys = await keysFor(lab);
+    await lab.cli.up();
+    await lab.nodes.kill(lab.nodes.node('agent-1'));
+    expect(await screenOf(lab, keys.save)).toContain('leaves out agent-1');
+    await reinstall(lab.nodes, 'server-1');
+    await screenOf(lab, keys.restore());
+    expect(Object.keys(await clusterNodes(lab.cli, 'shop'))).toEqual(['agent-1', 'server-1']);
+    await screenOf(lab, `${keys.restore()} --gone agent-1`);
+    expect(Object.keys(await clusterNodes(lab.cli, 'shop'))).toEqual(['server-1']);
+  },
+);
+
+test('a backup leaves out an external database, and its restore joins a new server', variant, async () => {
+  await using lab = await startLab({ servers: 1, databases: 1, vars });
+  const keys = await keysFor(lab);
+  await on(lab, 'database-1', 'systemctl start etcd');
+  await lab.nodes.writeInventory({
+    extra_server_args: `--datastore-endpoint http://${lab.nodes.node('database-1').address}:2379`,
+  });
+  await lab.cli.up();
+  expect(await screenOf(lab, keys.save)).toContain('leaves out the external database');
+  const id = await clusterId(lab);
+  await reinstall(lab.nodes, 'server-1');
+  await on(lab, 'server-1', 'hostname nas');
+  await screenOf(lab, keys.restore());
+  expect(await clusterId(lab)).toBe(id);
+});
