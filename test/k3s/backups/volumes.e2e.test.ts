@@ -138,7 +138,7 @@ mv kind old-kind; echo now a file > kind; rm -r old-kind/gone; mv away.tmp away`
 
     test('let their pod go on before its probe would end it, also if fleet is killed', async () => {
       for (const claim of ['data', 'log', 'quiet']) await provision(claim);
-      const livenessProbe = { exec: { command: ['true'] }, periodSeconds: 1, failureThreshold: 3 };
+      const livenessProbe = { exec: { command: ['true'] }, periodSeconds: 1, failureThreshold: 7 };
       await deploy(['data', 'log'], {}, { containers: [{ name: 'main', image: 'app', livenessProbe }] });
       const count = await startWriter(await freezer());
       await shim(
@@ -148,7 +148,7 @@ mv kind old-kind; echo now a file > kind; rm -r old-kind/gone; mv away.tmp away`
       );
       const screen = await save('', 1);
       expect(screen).toMatch(
-        /VOLUME_NOT_SAVED.*not copied within 2\.4s, and a probe would end the pod default\/db-0/,
+        /VOLUME_NOT_SAVED.*not copied within 5\.6s, and a probe would end the pod default\/db-0/,
       );
       expect(screen).toMatch(/BACKUP_INCOMPLETE.*lacks default\/data, default\/log/);
       expect(readdirSync(backups()[0] ?? '').filter((name) => name.startsWith('default'))).toEqual([
