@@ -14,7 +14,7 @@ export interface Chosen {
 
 /**
  * The backups in a directory that may be of this cluster. The directory of a cluster counts whatever its name is, because the inventory may
- * have another name by now.
+ * have another name by now. Those with its ID come first, each kind newest first.
  * @param id `undefined` if no server knows it
  * @throws FleetError BACKUP_UNKNOWN, BACKUP_DAMAGED or BACKUP_FORMAT
  */
@@ -27,7 +27,9 @@ export function backupsOfCluster(
   const { backups, errors } = findBackups(path);
   const named = backups.filter(({ cluster }) => cluster.name === name || cluster.id === id);
   const direct = backups.filter((backup) => isBackup(path) || dirname(backup.path) === path);
-  const [newest, ...older] = named.length > 0 ? named : direct;
+  const [newest, ...older] = (named.length > 0 ? named : direct).toSorted(
+    (one, other) => Number(other.cluster.id === id) - Number(one.cluster.id === id),
+  );
   // An older backup must not take the place of an unreadable one unnoticed.
   const isLater = ({ where }: FleetError): boolean =>
     newest === undefined ||

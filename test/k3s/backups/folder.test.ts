@@ -106,6 +106,11 @@ describe('a restore takes', () => {
     ]);
   });
 
+  test('the one that the record of a server without data names, although a namesake is newer', () => {
+    const { newest, earlier } = chooseBackups(backupsOfCluster(root(), 'shop', 'old'));
+    expect([newest.cluster.id, earlier?.cluster.id]).toEqual(['old', 'new']);
+  });
+
   test('that of another name only from its own directory, and only for a lost cluster', () => {
     expect(() => idOf(root(), 'renamed')).toThrow('has no backup of the cluster renamed');
     expect(idOf(join(root(), 'lab'), 'renamed')).toBe('lab');
