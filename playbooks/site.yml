@@ -53,7 +53,10 @@
       k3s_kubeconfig:
         state: free
       run_once: true
-      when: inventory_hostname in (groups[lookup('setting', 'server_group')] | default([]))
+      when:
+        - inventory_hostname in (groups[lookup('setting', 'server_group')] | default([]))
+        # A new server has the CA of an external database, which identifies the context, only after its start.
+        - not lookup('input', 'only_joins')
 
 - name: Prepare every node
   hosts: "{{ lookup('setting', 'server_group') }}:{{ lookup('setting', 'agent_group') }}"

@@ -78,8 +78,11 @@ function printStatus(console: Console, { report, observed, isDriftKnown }: Clust
     ...(lastChange === undefined ? [] : [lastChangeLine(lastChange)]),
   ];
   if (last.length > 0) console.result(`\n${last.join('\n')}`);
+  // As with an external database. No API can say whether these servers had volumes.
+  const hasLostServers = hasNoCluster && !report.nodes.every(lacksK3s);
+  const next = hasLostServers ? 'fleet backup restore DIR, or without a backup fleet up' : 'fleet up';
   // The advice of an error about the data comes first.
-  const advice = observed.dataErrors?.length ? '' : ': run fleet up';
+  const advice = observed.dataErrors?.length ? '' : `: run ${next}`;
   if (withoutK3s.length > 0) remark(`k3s is not installed on ${nameList(withoutK3s)}${advice}.`);
   if (!report.apiAnswers && !hasNoCluster) remark('No API server answers.');
   for (const node of report.nodes)

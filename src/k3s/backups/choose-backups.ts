@@ -1,6 +1,6 @@
 import { dirname, resolve } from 'node:path';
 import { FleetError, FleetErrors, usageError } from '../../core/errors.ts';
-import { backupOfOtherCluster, noBackupFound } from './error-codes.ts';
+import { backupOfOtherCluster, noBackupFound, otherClusterInDatabase } from './error-codes.ts';
 import { type Backup, findBackups, isBackup } from './folder.ts';
 
 /** The backups that a restore uses. */
@@ -52,7 +52,12 @@ export function chooseBackups(
   const own = backups.find(({ cluster }) => cluster.id === (living?.id ?? first.cluster.id));
   const isNamesake = first.cluster.name === living?.name;
   const newest = own ?? (isNamesake && living.takesNamesake ? first : undefined);
-  if (newest === undefined) throw new FleetError(backupOfOtherCluster({ ...first, isNamesake }));
+  if (newest === undefined) {
+    const isExternal = isNamesake && first.snapshot === undefined;
+    throw new FleetError(
+      isExternal ? otherClusterInDatabase(first) : backupOfOtherCluster({ ...first, isNamesake }),
+    );
+  }
   const isOwn = ({ cluster }: Backup): boolean => cluster.id === newest.cluster.id;
   return { newest, all: backups.filter(isOwn), earlier: backups.find((one) => !isOwn(one)) };
 }

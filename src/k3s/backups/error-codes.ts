@@ -195,6 +195,17 @@ export const backupOfOtherCluster = declareError('BACKUP_OF_OTHER_CLUSTER', {
   example: { path, isNamesake: true },
 });
 
+export const otherClusterInDatabase = backupOfOtherCluster.variant({
+  message: ({ path }: { path: string }) =>
+    `the external database has another cluster than that of ${oneLine(path)}, which lacks the database`,
+  fix: () =>
+    'Check the inventory and the path. If the database was empty, k3s has begun a new cluster in it. To replace that: fleet reset --keep-volumes, restore the external database with its own tools, and run again. To keep it, and fill some of its claims: fleet up, then --claim NAMESPACE/NAME.',
+  library: {
+    fix: 'To replace the present cluster, call reset with the option keepVolumes, restore the external database, and call restoreBackup again. To fill some of its claims, set the option claims.',
+  },
+  example: { path },
+});
+
 export const earlierClusterFound = backupOfOtherCluster.variant({
   message: ({ path }: { path: string }) =>
     `${oneLine(path)} is of another cluster with the same name, and is not used`,

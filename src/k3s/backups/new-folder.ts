@@ -6,11 +6,13 @@ import { pipeline } from 'node:stream/promises';
 import { FleetError } from '../../core/errors.ts';
 import { hasEnded, replaceFile } from '../../core/local-system.ts';
 import { makeFolder } from '../../core/make-folder.ts';
+import type { Secret } from '../../core/secrets/secret.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import { fileUnwritable } from '../../engine/actions/error-codes.ts';
 import { localFile } from '../../engine/transfer/local-file.ts';
 import type { EncryptionKeys } from '../snapshots/age-thread/messages.ts';
 import { throughAge } from '../snapshots/age-thread/through-age.ts';
+import { sealToken } from '../snapshots/sealed-token.ts';
 import type { Backup } from './folder.ts';
 import { type BackupFile, type BackupIndex, backupName, indexName } from './format.ts';
 
@@ -67,6 +69,14 @@ export class NewFolder {
       const output = file.createWriteStream({ flush: true, highWaterMark: 4 * 1024 * 1024 });
       await pipeline(summed(throughAge(this.#keys, chunks)), output);
       return { name, sizeBytes, sha256: hash.digest('hex') };
+    });
+  }
+
+  /** In the form of the token beside a snapshot. @throws FleetError FILE_UNWRITABLE */
+  addToken(name: string, token: Secret): Promise<BackupFile> {
+    return this.#writing(name, async (path) => {
+      await writeFile(path, await sealToken(token, this.#keys), { mode: 0o600, flush: true });
+      return this.describe(name);
     });
   }
 

@@ -25,6 +25,8 @@ export interface Outline {
   readonly finishes: boolean;
   readonly lostNodes: readonly string[];
   readonly joining: readonly string[];
+  /** Set if the database is external and no API answers: its cluster shows only to a server, so the empty ones join first. */
+  readonly newServers?: { readonly hosts: readonly string[]; readonly survivors: readonly string[] };
   readonly needs: readonly Need[];
 }
 
@@ -39,6 +41,7 @@ export function linesOfOutline({
   finishes,
   lostNodes,
   joining,
+  newServers,
   needs,
 }: Outline): readonly Line[] {
   const from = ({ createdAt }: Backup): string => `the backup of ${timeText(createdAt)}`;
@@ -67,6 +70,9 @@ export function linesOfOutline({
       (node): Line => ({ text: `delete the Node ${node}, whose machine is lost`, danger: 'removes' }),
     ),
     ...(joining.length === 0 ? [] : [{ text: `join ${nameList(joining, 12)}` }]),
+    ...(newServers?.survivors.length
+      ? [{ text: `run fleet up on ${nameList(newServers.survivors, 12)}, for the address of the servers` }]
+      : []),
     ...ofVolumes,
   ];
 }

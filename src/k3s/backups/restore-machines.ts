@@ -1,15 +1,20 @@
 import { join } from 'node:path';
 import { FleetError } from '../../core/errors.ts';
 import { groupBy } from '../../core/grouping.ts';
+import type { Secret } from '../../core/secrets/secret.ts';
 import { lines } from '../../core/shell.ts';
 import { nameList } from '../../core/wording.ts';
 import { commandExited } from '../../engine/error-codes.ts';
+import { settingsOf } from '../inventory/settings.ts';
 import { note, type OperationContext, warn } from '../operation/context.ts';
+import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import type { HostQueries } from '../operation/query-hosts.ts';
 import type { RunOutcome } from '../operation/run.ts';
 import { agentsLeftOut } from '../recovery/error-codes.ts';
 import { type RestoreOutcome, restoreSnapshot } from '../restore/restore.ts';
+import { openToken } from '../snapshots/sealed-token.ts';
 import { blockPath } from '../volumes/refill-step.ts';
+import { requireIntact } from './folder.ts';
 import { formerNodes } from './lost-nodes.ts';
 import { quietly } from './quietly.ts';
 import { joiningHosts, type RestorePlan } from './restore-plan.ts';
@@ -73,39 +78,62 @@ export async function resetCluster({ loaded, plan, options, context }: Restoring
   );
 }
 
+/** The token that opens an external database. `undefined` if the inventory or a server has it, which may be newer. */
+export async function databaseToken({ loaded, plan, options }: Restoring): Promise<Secret | undefined> {
+  const { token, isTokenForNew } = settingsOf(plan.server);
+  const isOnServer = loaded.cluster().servers.some(({ name }) => plan.newServers?.survivors.includes(name));
+  if (plan.newServers === undefined || isOnServer || (token !== undefined && !isTokenForNew))
+    return undefined;
+  await requireIntact(plan.newest, plan.newest.token);
+  return openToken(join(plan.newest.path, plan.newest.token.name), options);
+}
+
+/** The kubeconfig stays as it is, because the database may have another cluster. */
+export async function joinServers(restoring: Restoring, token: Secret | undefined): Promise<RunOutcome> {
+  const { loaded, plan, context } = restoring;
+  const withToken = token === undefined ? loaded : await loaded.withVariables({ token }, context);
+  return runUp(restoring, limitedTo(withToken, plan.newServers?.hosts ?? []), ['kubeconfig']);
+}
+
 /** Deletes the Nodes of lost machines, and runs `up` for the empty ones. @returns `undefined` if there are neither */
 export async function joinMachines(restoring: Restoring): Promise<RunOutcome | undefined> {
   const { loaded, plan, context } = restoring;
   const isReset = plan.snapshotOf !== undefined;
-  if (!isReset && !plan.finishes && plan.lostNodes.length + plan.joining.length === 0) return undefined;
+  const { hosts: servers = [], survivors = [] } = plan.newServers ?? {};
+  // The restored server lacks what is in no snapshot.
+  const unfinished = isReset ? [plan.server.name] : [...servers, ...survivors];
+  if (!plan.finishes && unfinished.length + plan.lostNodes.length + plan.joining.length === 0)
+    return undefined;
   const server = plan.server.name;
-  const survey = isReset
-    ? await querying(loaded, context, (query) => surveyCluster(loaded, query, server, plan.newest.nodes))
-    : plan.survey;
-  const { machines } = survey ?? plan;
+  const survey =
+    plan.survey ??
+    (await querying(loaded, context, (query) => surveyCluster(loaded, query, server, plan.newest.nodes)));
+  const { machines } = survey;
   const joining = joiningHosts(machines, survey);
   const present = machines.flatMap(({ host, failed }) => (failed === undefined ? host.name : []));
   const { restore, binding } = plan.identity.shared.operation;
-  if (survey !== undefined) {
-    const inputs = {
-      speaker: [server],
-      gone: isReset ? [...plan.lostNodes, ...formerNodes(plan.newest, machines, true)] : plan.lostNodes,
-      staying: joining.length === 0 ? [] : present.filter((host) => !joining.includes(host)),
-    };
-    const activity = binding !== undefined && restore === undefined ? 'repair' : 'up';
-    const cleared = await quietly(context, (quiet) =>
-      apply({ ...restoring, context: quiet }, loaded, { playbook: 'restore-nodes', activity, inputs }),
-    );
-    const deleted = survey.nodes.map(({ name }) => name).filter((name) => inputs.gone.includes(name));
-    if (deleted.length > 0) note(context, `Deleted the Nodes of lost machines: ${nameList(deleted, 12)}.`);
-    if (!isReset && restore === undefined && joining.length === 0) return cleared;
-  }
-  // The restored server lacks what is in no snapshot. Only a complete `up` finishes an interrupted restore.
-  const hosts = isReset ? [server, ...joining] : restore === undefined ? joining : undefined;
+  const inputs = {
+    speaker: [server],
+    gone: isReset ? [...plan.lostNodes, ...formerNodes(plan.newest, machines, true)] : plan.lostNodes,
+    staying: joining.length === 0 ? [] : present.filter((host) => !joining.includes(host)),
+  };
+  const activity = binding !== undefined && restore === undefined ? 'repair' : 'up';
+  const cleared = await quietly(context, (quiet) =>
+    apply({ ...restoring, context: quiet }, loaded, { playbook: 'restore-nodes', activity, inputs }),
+  );
+  const deleted = survey.nodes.map(({ name }) => name).filter((name) => inputs.gone.includes(name));
+  if (deleted.length > 0) note(context, `Deleted the Nodes of lost machines: ${nameList(deleted, 12)}.`);
+  if (restore === undefined && unfinished.length + joining.length === 0) return cleared;
+  // Only a complete `up` finishes an interrupted restore.
+  const hosts = isReset || restore === undefined ? [...unfinished, ...joining] : undefined;
+  return runUp(restoring, hosts === undefined ? loaded : limitedTo(loaded, hosts));
+}
+
+function runUp(
+  restoring: Restoring,
+  loaded: LoadedCluster,
+  skipTags?: readonly string[],
+): Promise<RunOutcome> {
   const inputs = { only_joins: true, is_unattended: true };
-  return apply(restoring, hosts === undefined ? loaded : limitedTo(loaded, hosts), {
-    playbook: 'site',
-    activity: 'up',
-    inputs,
-  });
+  return apply(restoring, loaded, { playbook: 'site', activity: 'up', inputs }, skipTags);
 }

@@ -89,6 +89,11 @@ export async function planRestore(
     );
     const lostNodes = [...new Set([...declared, ...formerNodes(newest, machines, false)])];
     const server = first?.host as Host;
+    const joining = joiningHosts(machines);
+    const hosts = loaded.cluster().servers.flatMap(({ name }) => (joining.includes(name) ? name : []));
+    const survivors = machines.flatMap(({ host, failed }) =>
+      failed || joining.includes(host.name) ? [] : host.name,
+    );
     return {
       ...chosen,
       identity,
@@ -97,7 +102,8 @@ export async function planRestore(
       snapshotOf: isLost ? newest : undefined,
       finishes: false,
       lostNodes,
-      joining: joiningHosts(machines).filter((host) => !isLost || host !== server.name),
+      joining: joining.filter((host) => !isLost || host !== server.name),
+      newServers: isLost || hosts.length === 0 ? undefined : { hosts, survivors },
       needs: needsOf(
         volumes,
         situationOf(loaded, all, machines, claims, (node) => lostNodes.includes(node)),

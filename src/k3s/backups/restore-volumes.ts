@@ -9,7 +9,6 @@ import { type RunOutcome, succeeded } from '../operation/run.ts';
 import { stampOf } from '../restore/restore-target.ts';
 import { queryServers, readyServer } from '../snapshots/server-states.ts';
 import { healthOf } from '../status/health.ts';
-import { recordBackup } from '../status/last-backup.ts';
 import { ClusterObserver, type ObservedCluster } from '../status/observe-cluster.ts';
 import { untilHealthy } from '../status/wait.ts';
 import { existingPaths } from '../volumes/facts/directories.ts';
@@ -67,7 +66,6 @@ export async function restoreVolumes(
       if (setAside !== undefined)
         note(context, `The previous content of ${claim} is kept until you delete it: ${host}: ${setAside}`);
     if (!succeeded(outcome)) return { ...outcome, volumes };
-    if (plan.snapshotOf?.failed.length === 0) await recordBackup(loaded, query, plan.snapshotOf, context);
     const restored = volumes.map(({ claim }) => claim);
     const missing = needs.map(({ volume }) => volume.claim).filter((claim) => !restored.includes(claim));
     const late = await awaitWorkloads(restoring, query, { server, survey, restored, missing });
@@ -139,7 +137,7 @@ async function awaitWorkloads(
   const isAway = survey.machines.some(
     ({ failed, node }) => failed && survey.nodes.some(({ name }) => name === node),
   );
-  if (plan.snapshotOf === undefined || missing.length > 0 || isAway) return [];
+  if ((plan.snapshotOf ?? plan.newServers) === undefined || missing.length > 0 || isAway) return [];
   const present = survey.machines.flatMap(({ host, failed }) => (failed === undefined ? host.name : []));
   const observer = new ClusterObserver(limitedTo(loaded, present), query);
   // A load balancer is no workload, and may need settings for the new machines.

@@ -6,11 +6,18 @@ import type { HostQueries } from '../operation/query-hosts.ts';
 import { type RunOutcome, succeeded } from '../operation/run.ts';
 import type { RestoreOutcome } from '../restore/restore.ts';
 import { openToken } from '../snapshots/sealed-token.ts';
+import { recordBackup } from '../status/last-backup.ts';
 import { doubtsAbout } from './doubts.ts';
 import { requireIntact } from './folder.ts';
 import { confirmOutline, linesOfOutline } from './outline.ts';
 import { OpenFiles, planRefills } from './refills.ts';
-import { blockHostPaths, joinMachines, resetCluster } from './restore-machines.ts';
+import {
+  blockHostPaths,
+  databaseToken,
+  joinMachines,
+  joinServers,
+  resetCluster,
+} from './restore-machines.ts';
 import { needsNow, planRestore, type RestorePlan, type RestoreRequest } from './restore-plan.ts';
 import { errorsOf, type RestoredVolume, restoreVolumes } from './restore-volumes.ts';
 import { type BackupRestoreOptions, querying, type Restoring } from './restoring.ts';
@@ -38,28 +45,38 @@ export async function restoreBackup(
   refuseLimit(given, { operation: 'restore' });
   const files = new OpenFiles(options);
   const plan = await querying(given, context, async (query) => {
-    const planned = await planRestore(given, query, options, context);
-    await openFiles(planned, files);
-    for (const warning of await doubtsAbout(planned, query, options)) warn(context, warning);
-    return withTargets(given, query, planned, files, options);
+    const draft = await planRestore(given, query, options, context);
+    await openFiles(draft, files);
+    for (const warning of await doubtsAbout(draft, query, options)) warn(context, warning);
+    return withTargets(given, query, draft, files, options);
   });
-  const approval = await approve({ loaded: given, plan, options, context });
+  const planned = { loaded: given, plan, options, context };
+  const tokenOfDatabase = await databaseToken(planned);
+  const approval = await approve(planned);
   if (options.dryRun || !succeeded(approval)) return approval;
 
   await querying(given, context, (query) => blockHostPaths(query, plan, context));
-  const reset = plan.snapshotOf && (await resetCluster({ loaded: given, plan, options, context }));
+  const reset = plan.snapshotOf && (await resetCluster(planned));
   if (reset !== undefined && !succeeded(reset)) return { ...reset, restored: undefined };
   const tokenFile = reset?.restored?.tokenFile;
   // Until the user has put it into the inventory.
   const token = tokenFile === undefined ? undefined : await openToken(tokenFile, {});
   const loaded = token === undefined ? given : await given.withVariables({ token }, context);
-  const restoring = { loaded, plan, options, context };
+  const { newServers } = plan;
+  const started = newServers && (await joinServers(planned, tokenOfDatabase));
+  if (started !== undefined && !succeeded(started)) return started;
+  const replan = (query: HostQueries): Promise<RestorePlan> => planRestore(loaded, query, options, context);
+  const current = newServers ? { ...(await querying(loaded, context, replan)), newServers } : plan;
+  const restoring = { loaded, plan: current, options, context };
   const joined = await joinMachines(restoring);
   if (joined !== undefined && !succeeded(joined)) return joined;
+  // The record of the last backup was lost with the servers.
+  if ((reset ?? started) !== undefined && current.newest.failed.length === 0)
+    await querying(loaded, context, (query) => recordBackup(loaded, query, current.newest, context));
   const { volumes, ...refilled } = await restoreVolumes(
     restoring,
     files,
-    joined === undefined ? plan.survey : undefined,
+    joined === undefined ? current.survey : undefined,
   );
   if (!succeeded(refilled)) return refilled;
   return {

@@ -42,8 +42,9 @@ export async function apply(
   { options: { forks }, context }: Restoring,
   loaded: LoadedCluster,
   playbook: { readonly playbook: string; readonly activity: Activity; readonly inputs: OperationInputs },
+  skipTags?: readonly string[],
 ): Promise<RunOutcome> {
-  const options = { forks, tolerateDown: true, now: true, allowOlderCommit: true };
+  const options = { forks, skipTags, tolerateDown: true, now: true, allowOlderCommit: true };
   const run = await prepareClusterRun(loaded, { ...playbook, command: 'backup restore' }, options, context);
   return applyRun(run, {}, context);
 }

@@ -1,5 +1,4 @@
 import { basename, join, resolve } from 'node:path';
-import { Readable } from 'node:stream';
 import { asFleetErrors, FleetError, FleetErrors } from '../../core/errors.ts';
 import { count, nameList } from '../../core/wording.ts';
 import { admit } from '../operation/admit.ts';
@@ -113,9 +112,7 @@ type ClusterData = Pick<BackupIndex, 'snapshot' | 'token'>;
 /** The token decrypts the CAs in an external database. */
 async function fetchToken({ data }: ServerState, folder: NewFolder): Promise<ClusterData> {
   if (data?.token === undefined) throw new FleetError(noApiReady({ reason: 'its token cannot be read' }));
-  return {
-    token: await folder.add('token.age', Readable.from([Buffer.from(`${data.token.reveal()}\n`)])),
-  };
+  return { token: await folder.addToken('token.age', data.token) };
 }
 
 async function fetchSnapshot(

@@ -1,11 +1,11 @@
-import { readdirSync } from 'node:fs';
+import { readdirSync, rmSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { listBackups, loadCluster, restoreBackup, saveBackup, status } from '../../../src/index.ts';
 import { variant } from '../../fleet/variants.ts';
-import { reinstall } from '../../up/bank-cluster.ts';
+import { reinstall, useMachines } from '../../up/bank-cluster.ts';
 import { clusterNodes, type Lab, on, startLab } from '../../up/lab.ts';
 import { screenOf } from '../../up/shop.ts';
 
@@ -152,18 +152,64 @@ test(
   },
 );
 
-test('a backup leaves out an external database, and its restore joins a new server', variant, async () => {
-  await using lab = await startLab({ servers: 1, databases: 1, vars });
-  const keys = await keysFor(lab);
-  await on(lab, 'database-1', 'systemctl start etcd');
-  await lab.nodes.writeInventory({
-    extra_server_args: `--datastore-endpoint http://${lab.nodes.node('database-1').address}:2379`,
+describe('the backup of a cluster with an external database', variant, () => {
+  let lab: Lab;
+  let keys: Awaited<ReturnType<typeof keysFor>>;
+  let id: string;
+  const useServer = (name: string) =>
+    useMachines(
+      lab.nodes,
+      {
+        token: undefined,
+        extra_server_args: `--datastore-endpoint http://${lab.nodes.node('database-1').address}:2379`,
+      },
+      name,
+      'agent-1',
+    );
+
+  beforeAll(async () => {
+    lab = await startLab({ servers: ['server-1', 'nas'], agents: 1, databases: 1, vars });
+    keys = await keysFor(lab);
+    await on(lab, 'database-1', 'systemctl start etcd');
+    await useServer('server-1');
+    await lab.cli.up();
+    expect(await screenOf(lab, keys.save)).toContain('leaves out the external database');
+    id = await clusterId(lab);
   });
-  await lab.cli.up();
-  expect(await screenOf(lab, keys.save)).toContain('leaves out the external database');
-  const id = await clusterId(lab);
-  await reinstall(lab.nodes, 'server-1');
-  await on(lab, 'server-1', 'hostname nas');
-  await screenOf(lab, keys.restore());
-  expect(await clusterId(lab)).toBe(id);
+  afterAll(() => lab?.stop());
+
+  test('brings it back with its token, on a server with another name and address', async () => {
+    await reinstall(lab.nodes, 'server-1');
+    expect(await screenOf(lab, 'status', 1)).toContain('fleet backup restore');
+    await useServer('nas');
+    rmSync(join(lab.cli.folder, '.fleet'), { recursive: true });
+    expect(await screenOf(lab, keys.restore())).toContain('To do: run fleet up on agent-1');
+    expect(await clusterId(lab, 'nas')).toBe(id);
+    expect(Object.keys(await clusterNodes(lab.cli, 'shop'))).toEqual(['agent-1', 'nas']);
+    expect(await screenOf(lab, 'status')).toMatch(/Last backup: .* ago/);
+    await screenOf(lab, 'plan');
+  });
+
+  test('does not take an empty database for the cluster', async () => {
+    await screenOf(lab, keys.save);
+    await Promise.all(['nas', 'agent-1'].map((name) => reinstall(lab.nodes, name)));
+    await on(
+      lab,
+      'database-1',
+      'systemctl stop etcd; mv /var/lib/etcd/default /var/lib/etcd/saved; systemctl start etcd',
+    );
+    await useServer('server-1');
+    expect(await screenOf(lab, keys.restore(), 1)).toMatch(
+      /BACKUP_OF_OTHER_CLUSTER.*restore the external database/s,
+    );
+    await screenOf(lab, 'reset --keep-volumes --yes --confirm shop');
+    await on(
+      lab,
+      'database-1',
+      'systemctl stop etcd; cd /var/lib/etcd; rm -r default; mv saved default; systemctl start etcd',
+    );
+    await screenOf(lab, keys.restore());
+    expect(await clusterId(lab)).toBe(id);
+    expect(Object.keys(await clusterNodes(lab.cli, 'shop'))).toEqual(['agent-1', 'server-1']);
+  });
 });
