@@ -1,5 +1,5 @@
 import type { ChildProcess } from 'node:child_process';
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { realReleases } from '../fleet/k3s-artifacts.ts';
 import {
   bankMachines,
@@ -9,13 +9,21 @@ import {
   untilRolledOut,
   useMachines,
 } from './bank-cluster.ts';
+import { afterKilled, killedAt } from './killed-move.ts';
 import { type Lab, on, startLab } from './lab.ts';
 import { bank, query } from './postgres.ts';
 import { patiently, screenOf, storage } from './shop.ts';
 
+/** @returns the setting for the servers */
+async function startDatabase(lab: Lab): Promise<string> {
+  await on(lab, 'database-1', 'systemctl start etcd');
+  return `datastore-endpoint: http://${lab.nodes.node('database-1').address}:2379`;
+}
+
 describe.skipIf(realReleases() === undefined).each([
   ['SQLite', ''],
   ['etcd', 'cluster-init: true'],
+  ['an external database', undefined],
 ])('a backup of PostgreSQL under writes, with %s', (datastore, config) => {
   let lab: Lab;
   let setup: Awaited<ReturnType<typeof prepareBank>>;
@@ -32,8 +40,8 @@ describe.skipIf(realReleases() === undefined).each([
     process.stderr.write(`$ fleet ${command} # ${Date.now() - begun} ms\n${screen}\n`);
     return screen;
   };
-  const restore = (more = '') =>
-    fleet(`backup restore backups --identity ${setup.key} --yes --confirm shop${more}`);
+  const restoring = () => `backup restore backups --identity ${setup.key} --yes --confirm shop`;
+  const restore = (more = '') => fleet(`${restoring()}${more}`);
 
   /** @returns the number of transfers before it */
   async function saveUnderWrites(): Promise<number> {
@@ -56,8 +64,8 @@ describe.skipIf(realReleases() === undefined).each([
   }
 
   beforeAll(async () => {
-    lab = await startLab(bankMachines);
-    setup = await prepareBank(lab.nodes, config);
+    lab = await startLab({ ...bankMachines, databases: config === undefined ? 1 : 0 });
+    setup = await prepareBank(lab.nodes, config ?? (await startDatabase(lab)));
     await useMachines(lab.nodes, setup.vars, server, agent);
     await lab.cli.run(imageCopy(setup.image), { expect: 0 });
     expect(await fleet('up --yes')).toContain('fleet backup save');
@@ -101,6 +109,34 @@ describe.skipIf(realReleases() === undefined).each([
     await restore(' --claim shop/data-db-0 --claim shop/notes');
     await expectBack(least);
   });
+
+  test.skipIf(datastore !== 'SQLite')('is of one moment with the tar that k3s unpacks', async () => {
+    await on(lab, agent, 'ln -s /var/lib/rancher/k3s/data/current/bin/tar /usr/local/bin/tar');
+    onTestFinished(async () => void (await on(lab, agent, 'rm /usr/local/bin/tar')));
+    expect(await on(lab, agent, 'tar --help 2>&1; true')).toContain('BusyBox');
+    const least = await saveUnderWrites();
+    await restore(' --claim shop/data-db-0');
+    await expectBack(least);
+  });
+
+  test.skipIf(datastore !== 'SQLite')(
+    'comes back after a restore that was killed at any point',
+    { timeout: 3_600_000 },
+    async () => {
+      const least = await saveUnderWrites();
+      const args = [...restoring().split(' '), '--claim', 'shop/data-db-0'];
+      let at = 0;
+      for (; ; at += 1) {
+        query(lab.nodes.node(agent), 'truncate pgbench_history');
+        const { point } = await killedAt(lab.cli, at, args);
+        if (point === undefined) break;
+        const { code, stdout, stderr } = await afterKilled(lab.cli, args);
+        expect(code, `${point}\n${stdout}${stderr}`).toBe(0);
+        await expectBack(least);
+      }
+      expect(at).toBeGreaterThan(4);
+    },
+  );
 
   test('comes back on machines with other names and addresses', async () => {
     const least = await saveUnderWrites();
