@@ -25,7 +25,7 @@ export interface Outline {
   readonly finishes: boolean;
   readonly lostNodes: readonly string[];
   readonly joining: readonly string[];
-  /** Set if the database is external and no API answers: its cluster shows only to a server, so the empty ones join first. */
+  /** Only with an external database. The empty `hosts` join first if no API answers; the `survivors` need their address. */
   readonly newServers?: { readonly hosts: readonly string[]; readonly survivors: readonly string[] };
   readonly needs: readonly Need[];
 }

@@ -82,7 +82,7 @@ export async function resetCluster({ loaded, plan, options, context }: Restoring
 export async function databaseToken({ loaded, plan, options }: Restoring): Promise<Secret | undefined> {
   const { token, isTokenForNew } = settingsOf(plan.server);
   const isOnServer = loaded.cluster().servers.some(({ name }) => plan.newServers?.survivors.includes(name));
-  if (plan.newServers === undefined || isOnServer || (token !== undefined && !isTokenForNew))
+  if (!plan.newServers?.hosts.length || isOnServer || (token !== undefined && !isTokenForNew))
     return undefined;
   await requireIntact(plan.newest, plan.newest.token);
   return openToken(join(plan.newest.path, plan.newest.token.name), options);
@@ -100,8 +100,8 @@ export async function joinMachines(restoring: Restoring): Promise<RunOutcome | u
   const { loaded, plan, context } = restoring;
   const isReset = plan.snapshotOf !== undefined;
   const { hosts: servers = [], survivors = [] } = plan.newServers ?? {};
-  // The restored server lacks what is in no snapshot.
-  const unfinished = isReset ? [plan.server.name] : [...servers, ...survivors];
+  // The restored server lacks what is in no snapshot, and the kubeconfig needs a new one's address.
+  const unfinished = isReset || plan.newServers ? [plan.server.name, ...servers, ...survivors] : [];
   if (!plan.finishes && unfinished.length + plan.lostNodes.length + plan.joining.length === 0)
     return undefined;
   const server = plan.server.name;

@@ -125,11 +125,21 @@ export async function planRestore(
     );
   const known = [...nodes.map(({ name }) => name), ...chosen.newest.nodes.map(({ node }) => node)];
   const isRestored = identity.shared.generation !== chosen.newest.cluster.generation;
+  // A run that was killed after the join of new servers has left these with the old address, so they are silent.
+  const agents = machines.filter(
+    ({ host, hasJoined, failed }) =>
+      hasExternalDatastore(states) &&
+      hasJoined &&
+      failed === undefined &&
+      loaded.cluster().agents.some(({ name }) => name === host.name),
+  );
   const suspects = {
     declared: declaredNodes(gone, machines, known),
-    former: formerNodes(chosen.newest, machines, isRestored),
+    former: [...formerNodes(chosen.newest, machines, isRestored), ...agents.map(({ node }) => node)],
   };
-  const lostNodes = await deadAmong(query, server.name, suspects, context);
+  const dead = await deadAmong(query, server.name, suspects, context);
+  const lostNodes = dead.filter((name) => !agents.some(({ node }) => node === name));
+  const survivors = agents.flatMap(({ host, node }) => (dead.includes(node) ? host.name : []));
   return {
     ...chosen,
     identity,
@@ -140,6 +150,7 @@ export async function planRestore(
     finishes: (restore ?? binding) !== undefined,
     lostNodes,
     joining: joiningHosts(machines, survey),
+    newServers: survivors.length === 0 ? undefined : { hosts: [], survivors },
     needs: needsNow(loaded, survey, chosen.all, claims, lostNodes),
   };
 }

@@ -63,15 +63,15 @@ export async function restoreBackup(
   const token = tokenFile === undefined ? undefined : await openToken(tokenFile, {});
   const loaded = token === undefined ? given : await given.withVariables({ token }, context);
   const { newServers } = plan;
-  const started = newServers && (await joinServers(planned, tokenOfDatabase));
+  const started = newServers?.hosts.length ? await joinServers(planned, tokenOfDatabase) : undefined;
   if (started !== undefined && !succeeded(started)) return started;
   const replan = (query: HostQueries): Promise<RestorePlan> => planRestore(loaded, query, options, context);
-  const current = newServers ? { ...(await querying(loaded, context, replan)), newServers } : plan;
+  const current = started ? { ...(await querying(loaded, context, replan)), newServers } : plan;
   const restoring = { loaded, plan: current, options, context };
   const joined = await joinMachines(restoring);
   if (joined !== undefined && !succeeded(joined)) return joined;
   // The record of the last backup was lost with the servers.
-  if ((reset ?? started) !== undefined && current.newest.failed.length === 0)
+  if ((reset ?? newServers) !== undefined && current.newest.failed.length === 0)
     await querying(loaded, context, (query) => recordBackup(loaded, query, current.newest, context));
   const { volumes, ...refilled } = await restoreVolumes(
     restoring,

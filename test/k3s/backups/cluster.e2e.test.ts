@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { listBackups, loadCluster, restoreBackup, saveBackup, status } from '../../../src/index.ts';
 import { variant } from '../../fleet/variants.ts';
 import { reinstall, useMachines } from '../../up/bank-cluster.ts';
+import { shortLease } from '../../up/killed-move.ts';
 import { clusterNodes, type Lab, on, startLab } from '../../up/lab.ts';
 import { screenOf } from '../../up/shop.ts';
 
@@ -211,5 +212,18 @@ describe('the backup of a cluster with an external database', variant, () => {
     await screenOf(lab, keys.restore());
     expect(await clusterId(lab)).toBe(id);
     expect(Object.keys(await clusterNodes(lab.cli, 'shop'))).toEqual(['agent-1', 'server-1']);
+  });
+
+  test('gives its agent the new address after a restore that was killed', async () => {
+    await screenOf(lab, keys.save);
+    await reinstall(lab.nodes, 'server-1');
+    await useServer('nas');
+    const running = lab.cli.start([...keys.restore().split(' '), '--output', 'json'], { env: shortLease });
+    await running.until((event) => event.kind === 'run-finished');
+    running.kill('SIGKILL');
+    await running.ended;
+    expect(await screenOf(lab, keys.restore())).toContain('To do: run fleet up on agent-1');
+    expect(await clusterNodes(lab.cli, 'shop')).toMatchObject({ 'agent-1': { ready: true } });
+    expect(await screenOf(lab, keys.restore())).toContain('Nothing to restore');
   });
 });
