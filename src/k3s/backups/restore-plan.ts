@@ -150,7 +150,7 @@ export async function planRestore(
     finishes: (restore ?? binding) !== undefined,
     lostNodes,
     joining: joiningHosts(machines, survey),
-    newServers: survivors.length === 0 ? undefined : { hosts: [], survivors },
+    newServers: survivors.length === 0 ? undefined : { hosts: [], survivors: [...survivors, server.name] },
     needs: needsNow(loaded, survey, chosen.all, claims, lostNodes),
   };
 }

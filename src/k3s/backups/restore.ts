@@ -71,7 +71,7 @@ export async function restoreBackup(
   const joined = await joinMachines(restoring);
   if (joined !== undefined && !succeeded(joined)) return joined;
   // The record of the last backup was lost with the servers.
-  if ((reset ?? newServers) !== undefined && current.newest.failed.length === 0)
+  if ((reset ?? started) !== undefined && current.newest.failed.length === 0)
     await querying(loaded, context, (query) => recordBackup(loaded, query, current.newest, context));
   const { volumes, ...refilled } = await restoreVolumes(
     restoring,

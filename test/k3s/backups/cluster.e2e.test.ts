@@ -222,7 +222,7 @@ describe('the backup of a cluster with an external database', variant, () => {
     await running.until((event) => event.kind === 'run-finished');
     running.kill('SIGKILL');
     await running.ended;
-    expect(await screenOf(lab, keys.restore())).toContain('To do: run fleet up on agent-1');
+    expect(await screenOf(lab, keys.restore())).toContain('To do: run fleet up on agent-1, nas');
     expect(await clusterNodes(lab.cli, 'shop')).toMatchObject({ 'agent-1': { ready: true } });
     expect(await screenOf(lab, keys.restore())).toContain('Nothing to restore');
   });
