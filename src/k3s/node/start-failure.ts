@@ -49,7 +49,8 @@ export function startFailure(now: StartState, first: StartState): StartFailure |
   if (now.state === 'failed') return failureOf(last ?? now.lastLog, true);
   if (last !== undefined) {
     const alike = endings.length - 1 - endings.findLastIndex((one) => !isSame(one, last));
-    return alike >= exitsBeforeGivingUp(causeOf(last)) || endings.length >= maxExits
+    const others = endings.filter((one) => causeOf(one)?.etcdFault !== 'full');
+    return alike >= exitsBeforeGivingUp(causeOf(last)) || others.length >= maxExits
       ? failureOf(last, true)
       : undefined;
   }
@@ -61,6 +62,8 @@ export function startFailure(now: StartState, first: StartState): StartFailure |
 /** systemd waits 5 s between two starts. */
 function exitsBeforeGivingUp(cause: LogCause | undefined): number {
   if (cause?.final === true) return 1;
+  // A member can disarm its alarm only while another one is up, and that one exits as soon as it sees the alarm.
+  if (cause?.etcdFault === 'full') return 20;
   return cause?.passes === true ? 5 : 2;
 }
 

@@ -379,6 +379,7 @@ describe('waiting for the start', () => {
   const flag = 'apiserver exited: unknown flag: --x';
   const taken =
     'preparing server: failed to start supervisor listener: listen tcp :6443: bind: address already in use';
+  const alarm = 'failed to save bootstrap data: etcdserver: mvcc: database space exceeded';
   const learners = 'etcdserver: too many learner members in cluster';
   const refused = 'Failed to validate connection to cluster at https://s1:6443: token CA hash does not match';
 
@@ -439,6 +440,24 @@ describe('waiting for the start', () => {
       /k3s exited: h/,
     ],
     ['joining after another', { restarts: 2, earlier: [learners, learners] }, /it is activating/, undefined],
+    [
+      'ended by the alarms of members that start at other moments',
+      { restarts: 18, earlier: Array(18).fill(alarm), ending: alarm },
+      /NOSPACE/,
+      undefined,
+    ],
+    [
+      'ended once for another reason after these alarms',
+      { restarts: 9, earlier: Array(9).fill(alarm), ending: taken },
+      /uses a port/,
+      undefined,
+    ],
+    [
+      'ended by an alarm that nobody disarms',
+      { restarts: 19, earlier: Array(19).fill(alarm), ending: alarm },
+      /NOSPACE/,
+      /database space exceeded/,
+    ],
     ['given up by systemd', { state: 'failed', ending: 'x' }, /^k3s exited, /, /k3s exited: x/],
     [
       'refused',
