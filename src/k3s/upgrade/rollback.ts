@@ -6,10 +6,11 @@ import type { Action } from '../../engine/action.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, type Plan, unchanged } from '../../engine/step.ts';
 import { imagesFolderOf } from '../airgap/needs.ts';
+import { type EtcdHealth, etcdHealth } from '../facts/etcd-health.ts';
 import { restoreImages } from '../facts/images.ts';
 import type { InUse } from '../facts/in-use.ts';
 import { configPartsFolder, type Kept, kept } from '../facts/kept.ts';
-import { keptFleetConfig } from '../facts/kept-config.ts';
+import { keptFleetConfig, keptQuotaBytes } from '../facts/kept-config.ts';
 import { ownFileFunctions, readRecord } from '../facts/own-files.ts';
 import { sameContentFunction } from '../facts/same-content.ts';
 import type { ServerData } from '../facts/server-data.ts';
@@ -24,7 +25,9 @@ import { failureHeading, failureText } from '../node/start-failure.ts';
 import { k3sStep } from '../node-view/k3s-step.ts';
 import { k3sNode, observedNodeName } from '../node-view/node.ts';
 import { askNodes, askServerData, askService } from '../node-view/queries.ts';
+import { writtenSettings } from '../node-view/written-settings.ts';
 import { configOf } from '../rules/config-text.ts';
+import { quotaOf } from '../rules/etcd-quota.ts';
 import { binaryPath, configFolder, formerAgentUnit, keptFolder } from '../rules/paths.ts';
 import { inputIn, inputNames } from '../rules/startup-inputs.ts';
 import { nodeCheckFailed } from '../workloads/error-codes.ts';
@@ -35,6 +38,8 @@ interface Observed extends ObservedNodes {
   readonly service: InUse;
   readonly kept: Kept | undefined;
   readonly keptConfig: string | undefined;
+  readonly keptQuotaBytes: number;
+  readonly etcd: EtcdHealth | undefined;
 }
 
 const args = argumentsOf([], {
@@ -53,7 +58,7 @@ export const k3sRollbackStep = k3sStep<typeof args, Observed>({
   nodeEffect: 'restart',
   k3s: { report: { errorsFrom: 'start' } },
   summary:
-    'If the node is unhealthy with the files on disk, the files that k3s_keep saved are restored, and the step waits until the node is Ready (and its etcd member votes). Nothing changes if the node is healthy, if nothing is saved, or if a server without etcd data would create a second cluster with these files.',
+    'If the node is unhealthy with the files on disk, the files that k3s_keep saved are restored, and the step waits until the node is Ready (and its etcd member votes). Nothing changes if the node is healthy, if nothing is saved, if etcd exceeds the quota in these files, or if a server without etcd data would create a second cluster with them.',
   does: 'roll back k3s',
   args,
   examples: ['- k3s_rollback:\n', '- k3s_rollback:\n    failure: "{{ ansible_failed_result.msg }}"\n'],
@@ -63,6 +68,8 @@ export const k3sRollbackStep = k3sStep<typeof args, Observed>({
       service: askService(node),
       kept: ask(kept(node.role, node.settings.systemdDir)),
       keptConfig: ask(keptFleetConfig),
+      keptQuotaBytes: ask(keptQuotaBytes),
+      etcd: ask(etcdHealth(node.settings.k3sServerLocation)),
       data: askServerData(node),
       ...askNodes(node),
     };
@@ -77,6 +84,8 @@ export const k3sRollbackStep = k3sStep<typeof args, Observed>({
     const saved = { args: [], env: new Map(), configs: [configOf(observed.keptConfig)] };
     if (createsSecondCluster(node, observed.data, saved))
       return unchanged(`${name} has no etcd data, so with the saved files it would create a second cluster`);
+    if (hasOutgrownKeptQuota(observed, quotaOf(writtenSettings(node))))
+      return unchanged('etcd exceeds the quota in the saved files');
     const failedCheck = nodeCheckFailed.detailsOf(host.rescued ?? {});
     if (failedCheck?.staysAt !== undefined) return unchanged('the minor version of k3s or etcd has changed');
     const answer = observed.nodes.get(serverToAsk(node, host.name, observed.nodes));
@@ -122,6 +131,11 @@ ${restoreLabels(node.settings)} || :`,
     );
   },
 });
+
+/** With its previous quota the member would not start, and its alarm would forbid all writes to the cluster. */
+function hasOutgrownKeptQuota({ etcd, keptQuotaBytes }: Observed, quotaBytes: number): boolean {
+  return keptQuotaBytes < quotaBytes && (etcd?.fault === 'full' || (etcd?.sizeBytes ?? 0) >= keptQuotaBytes);
+}
 
 function rollbackPhrase({ differs, version, isSameVersion }: Kept): string {
   const others = differs.filter((path) => path !== binaryPath).map(inputIn);

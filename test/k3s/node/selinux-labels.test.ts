@@ -53,6 +53,8 @@ describe('the binary that is kept for a rollback', () => {
       service: { ...running, state: 'failed', invocation: 'after' },
       kept: { ...host.ask(saved), differs: [binary, host.path(unit)] },
       keptConfig: '',
+      keptQuotaBytes: 2 ** 31,
+      etcd: undefined,
       data: member,
       hostName: { inUse: 's1' },
       nodes: new Map(),

@@ -12,6 +12,7 @@ import { k3sDrainStep, k3sUncordonStep } from '../../../src/k3s/drain/drain-step
 import type { BarePod } from '../../../src/k3s/facts/bare-pods.ts';
 import type { InUse } from '../../../src/k3s/facts/in-use.ts';
 import { configPartsFolder, type Kept, kept as keptFact } from '../../../src/k3s/facts/kept.ts';
+import { keptQuotaBytes } from '../../../src/k3s/facts/kept-config.ts';
 import type { K3sNode, K3sNodes } from '../../../src/k3s/facts/nodes.ts';
 import type { ServerData } from '../../../src/k3s/facts/server-data.ts';
 import { noTraces } from '../../../src/k3s/facts/traces.ts';
@@ -293,7 +294,12 @@ describe('putting back', () => {
     invocation: 'before',
     differs: ['/usr/local/bin/k3s', '/etc/rancher/k3s/config.yaml'],
   };
-  const withData = { data: member, keptConfig: 'cluster-init: true' };
+  const withData = {
+    data: member,
+    keptConfig: 'cluster-init: true',
+    keptQuotaBytes: 2 ** 31,
+    etcd: undefined,
+  };
   const rollback = async (service: InUse, found: Kept | undefined, ready = false) =>
     decided(
       k3sRollbackStep,
@@ -330,6 +336,29 @@ describe('putting back', () => {
     const host = (await nodesOf({ servers: ['s1', 's2', 's3'], vars: { server_config_yaml: config } }))('s1');
     const observed = { ...withData, service: dead, kept, hostName: named('s1'), nodes: new Map(), ...facts };
     expect(decided(k3sRollbackStep, observed, host).verdict).toBe(verdict);
+  });
+
+  it.each([
+    ['raised for a full etcd', 2000, { fault: 'full' }, 'unchanged'],
+    ['raised for an etcd that has disarmed its alarms', 2000, { sizeBytes: 2100 }, 'unchanged'],
+    ['raised in time', 2000, { sizeBytes: 1900 }, 'change'],
+    ['lowered too far', 8000, { fault: 'full' }, 'change'],
+    ['left as it is', 4000, { fault: 'full' }, 'change'],
+  ])('returns to no quota that etcd exceeds: %s', async (_name, keptQuotaBytes, etcd, verdict) => {
+    const vars = { server_config_yaml: 'etcd-arg: [quota-backend-bytes=4000]' };
+    const observed = { ...withData, service: dead, kept, hostName: named('s1'), nodes: new Map() };
+    const host = (await nodesOf({ vars }))('s1');
+    expect(decided(k3sRollbackStep, { ...observed, keptQuotaBytes, etcd }, host).verdict).toBe(verdict);
+  });
+
+  it.each([
+    ['etc/rancher/k3s/config.yaml', 'etcd-arg: [quota-backend-bytes=2000]', 2000],
+    ['etc/rancher/k3s/config.yaml', '# etcd-arg: [quota-backend-bytes=2000]', 2 ** 31],
+    ['etc/rancher/k3s/config.yaml.d/own.yaml', 'etcd-arg:\n  - "quota-backend-bytes=-1"', Infinity],
+    ['etc/systemd/system/k3s.service', "\t'--etcd-arg=quota-backend-bytes=3000' \\", 3000],
+  ])('reads the saved quota from %s: %j', (path, text, bytes) => {
+    const host = new MovedRoot({ [`${keptFolder}/current`]: 'a', [`${keptFolder}/a/files/${path}`]: text });
+    expect(host.ask(keptQuotaBytes)).toBe(bytes);
   });
 
   const binary = '/usr/local/bin/k3s';
