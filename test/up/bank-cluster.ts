@@ -70,12 +70,14 @@ export async function useMachines(
   nodes: FakeFleet,
   vars: object,
   server: string,
-  agent: string,
+  agent?: string,
 ): Promise<void> {
   const inventory = parse(await readFile(await nodes.writeInventory({ ...vars }), 'utf8'));
   const { children } = inventory.k3s_cluster;
   children.server.hosts = { [server]: children.server.hosts[server] };
-  children.agent.hosts = { [agent]: { ...children.agent.hosts[agent], node_labels: ['disk=ssd'] } };
+  children.agent.hosts = agent
+    ? { [agent]: { ...children.agent.hosts[agent], node_labels: ['disk=ssd'] } }
+    : {};
   await writeFile(nodes.inventoryPath, stringify(inventory));
 }
 

@@ -16,6 +16,7 @@ import {
   readyServer,
   type ServerStates,
 } from '../snapshots/server-states.ts';
+import { backupRecord, newestBackup } from '../status/last-backup.ts';
 import { awaitVolumes } from './await-pods.ts';
 import { backupsOfCluster, type Chosen, chooseBackups } from './choose-backups.ts';
 import { claimNotInBackup, claimWithoutVolume, snapshotNotInBackup } from './error-codes.ts';
@@ -49,6 +50,8 @@ export interface RestorePlan extends Outline, Chosen {
   /** Absent if no API answers yet. */
   readonly survey?: Survey;
   readonly identity: ClusterIdentity;
+  /** The record of the last backup was lost with the servers. A restore writes it when all machines have joined. */
+  readonly lacksRecord: boolean;
   /** Why no node can take some volumes, which `needs` then lacks. */
   readonly obstacles?: readonly FleetError[];
 }
@@ -101,6 +104,7 @@ export async function planRestore(
       machines,
       snapshotOf: isLost ? newest : undefined,
       finishes: false,
+      lacksRecord: newest.failed.length === 0,
       lostNodes,
       joining: joining.filter((host) => !isLost || host !== server.name),
       newServers: isLost || hosts.length === 0 ? undefined : { hosts, survivors },
@@ -140,6 +144,8 @@ export async function planRestore(
   const dead = await deadAmong(query, server.name, suspects, context);
   const lostNodes = dead.filter((name) => !agents.some(({ node }) => node === name));
   const survivors = agents.flatMap(({ host, node }) => (dead.includes(node) ? host.name : []));
+  const lacksRecord = await isUnrecorded(loaded, query, chosen.newest, id);
+  const hasNewServers = survivors.length > 0 || (lacksRecord && hasExternalDatastore(states));
   return {
     ...chosen,
     identity,
@@ -148,11 +154,28 @@ export async function planRestore(
     survey,
     snapshotOf: undefined,
     finishes: (restore ?? binding) !== undefined,
+    lacksRecord,
     lostNodes,
     joining: joiningHosts(machines, survey),
-    newServers: survivors.length === 0 ? undefined : { hosts: [], survivors: [...survivors, server.name] },
+    newServers: hasNewServers ? { hosts: [], survivors: [...survivors, server.name] } : undefined,
     needs: needsNow(loaded, survey, chosen.all, claims, lostNodes),
   };
+}
+
+/** Whether this is a complete backup of the cluster, and no server knows of any. */
+async function isUnrecorded(
+  loaded: LoadedCluster,
+  query: HostQueries,
+  { cluster, failed }: Backup,
+  id: string | undefined,
+): Promise<boolean> {
+  if (cluster.id !== id || failed.length > 0) return false;
+  const records = await Promise.all(
+    loaded
+      .cluster()
+      .servers.map(async ({ name }) => (await query.host(name, [backupRecord])).of(backupRecord)),
+  );
+  return newestBackup(records, id) === undefined;
 }
 
 /** @throws FleetError that names `recover` or another command, if no API answers although a server has the data */

@@ -70,8 +70,7 @@ export async function restoreBackup(
   const restoring = { loaded, plan: current, options, context };
   const joined = await joinMachines(restoring);
   if (joined !== undefined && !succeeded(joined)) return joined;
-  // The record of the last backup was lost with the servers.
-  if ((reset ?? started) !== undefined && current.newest.failed.length === 0)
+  if (current.lacksRecord)
     await querying(loaded, context, (query) => recordBackup(loaded, query, current.newest, context));
   const { volumes, ...refilled } = await restoreVolumes(
     restoring,

@@ -157,22 +157,22 @@ describe('the backup of a cluster with an external database', variant, () => {
   let lab: Lab;
   let keys: Awaited<ReturnType<typeof keysFor>>;
   let id: string;
-  const useServer = (name: string) =>
+  const useHosts = (server: string, agent?: string) =>
     useMachines(
       lab.nodes,
       {
         token: undefined,
         extra_server_args: `--datastore-endpoint http://${lab.nodes.node('database-1').address}:2379`,
       },
-      name,
-      'agent-1',
+      server,
+      agent,
     );
 
   beforeAll(async () => {
     lab = await startLab({ servers: ['server-1', 'nas'], agents: 1, databases: 1, vars });
     keys = await keysFor(lab);
     await on(lab, 'database-1', 'systemctl start etcd');
-    await useServer('server-1');
+    await useHosts('server-1', 'agent-1');
     await lab.cli.up();
     expect(await screenOf(lab, keys.save)).toContain('leaves out the external database');
     id = await clusterId(lab);
@@ -182,7 +182,7 @@ describe('the backup of a cluster with an external database', variant, () => {
   test('brings it back with its token, on a server with another name and address', async () => {
     await reinstall(lab.nodes, 'server-1');
     expect(await screenOf(lab, 'status', 1)).toContain('fleet backup restore');
-    await useServer('nas');
+    await useHosts('nas', 'agent-1');
     rmSync(join(lab.cli.folder, '.fleet'), { recursive: true });
     expect(await screenOf(lab, keys.restore())).toContain('To do: run fleet up on agent-1');
     expect(await clusterId(lab, 'nas')).toBe(id);
@@ -199,7 +199,7 @@ describe('the backup of a cluster with an external database', variant, () => {
       'database-1',
       'systemctl stop etcd; mv /var/lib/etcd/default /var/lib/etcd/saved; systemctl start etcd',
     );
-    await useServer('server-1');
+    await useHosts('server-1', 'agent-1');
     expect(await screenOf(lab, keys.restore(), 1)).toMatch(
       /BACKUP_OF_OTHER_CLUSTER.*restore the external database/s,
     );
@@ -214,16 +214,30 @@ describe('the backup of a cluster with an external database', variant, () => {
     expect(Object.keys(await clusterNodes(lab.cli, 'shop'))).toEqual(['agent-1', 'server-1']);
   });
 
-  test('gives its agent the new address after a restore that was killed', async () => {
+  async function killAfterJoin(lost: string, server: string, agent?: string): Promise<void> {
     await screenOf(lab, keys.save);
-    await reinstall(lab.nodes, 'server-1');
-    await useServer('nas');
+    await reinstall(lab.nodes, lost);
+    await useHosts(server, agent);
     const running = lab.cli.start([...keys.restore().split(' '), '--output', 'json'], { env: shortLease });
     await running.until((event) => event.kind === 'run-finished');
     running.kill('SIGKILL');
     await running.ended;
+  }
+
+  test('gives its agent the new address after a restore that was killed', async () => {
+    await killAfterJoin('server-1', 'nas', 'agent-1');
     expect(await screenOf(lab, keys.restore())).toContain('To do: run fleet up on agent-1, nas');
     expect(await clusterNodes(lab.cli, 'shop')).toMatchObject({ 'agent-1': { ready: true } });
+    expect(await screenOf(lab, 'status')).toMatch(/Last backup: .* ago/);
+    expect(await screenOf(lab, keys.restore())).toContain('Nothing to restore');
+  });
+
+  test('gives the kubeconfig the new address after a restore without agents that was killed', async () => {
+    await screenOf(lab, 'remove agent-1 --yes');
+    await useHosts('nas');
+    await killAfterJoin('nas', 'server-1');
+    await screenOf(lab, keys.restore());
+    expect(Object.keys(await clusterNodes(lab.cli, 'shop'))).toEqual(['server-1']);
     expect(await screenOf(lab, keys.restore())).toContain('Nothing to restore');
   });
 });
