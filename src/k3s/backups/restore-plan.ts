@@ -50,7 +50,7 @@ export interface RestorePlan extends Outline, Chosen {
   /** Absent if no API answers yet. */
   readonly survey?: Survey;
   readonly identity: ClusterIdentity;
-  /** The record of the last backup was lost with the servers. A restore writes it when all machines have joined. */
+  /** As after the loss of all servers, none knows of a backup. A restore records a complete one when all machines have joined. */
   readonly lacksRecord: boolean;
   /** Why no node can take some volumes, which `needs` then lacks. */
   readonly obstacles?: readonly FleetError[];
@@ -104,7 +104,7 @@ export async function planRestore(
       machines,
       snapshotOf: isLost ? newest : undefined,
       finishes: false,
-      lacksRecord: newest.failed.length === 0,
+      lacksRecord: true,
       lostNodes,
       joining: joining.filter((host) => !isLost || host !== server.name),
       newServers: isLost || hosts.length === 0 ? undefined : { hosts, survivors },
@@ -162,14 +162,14 @@ export async function planRestore(
   };
 }
 
-/** Whether this is a complete backup of the cluster, and no server knows of any. */
+/** Whether this is a backup of the cluster, and no server knows of any. */
 async function isUnrecorded(
   loaded: LoadedCluster,
   query: HostQueries,
-  { cluster, failed }: Backup,
+  { cluster }: Backup,
   id: string | undefined,
 ): Promise<boolean> {
-  if (cluster.id !== id || failed.length > 0) return false;
+  if (cluster.id !== id) return false;
   const records = await Promise.all(
     loaded
       .cluster()

@@ -70,7 +70,7 @@ export async function restoreBackup(
   const restoring = { loaded, plan: current, options, context };
   const joined = await joinMachines(restoring);
   if (joined !== undefined && !succeeded(joined)) return joined;
-  if (current.lacksRecord)
+  if (current.lacksRecord && current.newest.failed.length === 0)
     await querying(loaded, context, (query) => recordBackup(loaded, query, current.newest, context));
   const { volumes, ...refilled } = await restoreVolumes(
     restoring,

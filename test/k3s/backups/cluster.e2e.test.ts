@@ -1,4 +1,4 @@
-import { readdirSync, rmSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
@@ -236,8 +236,14 @@ describe('the backup of a cluster with an external database', variant, () => {
     await screenOf(lab, 'remove agent-1 --yes');
     await useHosts('nas');
     await killAfterJoin('nas', 'server-1');
+    // An incomplete backup, which is never recorded.
+    const index = join(keys.to, 'shop', `${readdirSync(join(keys.to, 'shop')).sort().at(-1)}`, 'backup.json');
+    await writeFile(
+      index,
+      JSON.stringify({ ...JSON.parse(readFileSync(index, 'utf8')), failed: ['shop/data'] }),
+    );
     await screenOf(lab, keys.restore());
     expect(Object.keys(await clusterNodes(lab.cli, 'shop'))).toEqual(['server-1']);
-    expect(await screenOf(lab, keys.restore())).toContain('Nothing to restore');
+    expect(await screenOf(lab, 'status')).not.toMatch(/Last backup: .* ago/);
   });
 });
