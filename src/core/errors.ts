@@ -116,7 +116,13 @@ export function asFleetErrors(thrown: unknown): readonly [FleetError, ...FleetEr
   return [new FleetError({ ...internal({ reason }), blame: 'fleet', cause: thrown })];
 }
 
-/** An error in the user's files or flags, whose text is made safe for terminals. */
+/** No other flag or file would have helped against these. */
+const diskFailures: ReadonlySet<unknown> = new Set(['ENOSPC', 'EDQUOT', 'EIO', 'ESTALE']);
+
+/** An error in the user's files or flags, whose text is made safe for terminals. A full or failing disk as its cause is no wrong usage. */
 export function usageError(problem: ProblemWithCause): FleetError {
-  return new FleetError({ blame: 'usage', ...problem, message: visible(problem.message) });
+  const blame = diskFailures.has((problem.cause as NodeJS.ErrnoException | undefined)?.code)
+    ? 'run'
+    : 'usage';
+  return new FleetError({ blame, ...problem, message: visible(problem.message) });
 }

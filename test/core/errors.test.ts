@@ -1,7 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { wordedFor } from '../../src/core/declare-error.ts';
-import { asFleetErrors, FleetError, FleetErrors, formatPlace } from '../../src/core/errors.ts';
+import { directoryNotCreated } from '../../src/core/error-codes.ts';
+import { asFleetErrors, FleetError, FleetErrors, formatPlace, usageError } from '../../src/core/errors.ts';
 
 const place = { file: 'inventory.yml', line: 3, column: 7 };
 
@@ -92,4 +93,13 @@ describe('whatever is thrown', () => {
       expect(error.fix).toContain('FLEET_DEBUG');
     },
   );
+});
+
+it.each([
+  ['ENOSPC', 'run'],
+  ['EIO', 'run'],
+  ['EACCES', 'usage'],
+])('a file that cannot be written for %s is blamed on: %s', (code, blame) => {
+  const cause = Object.assign(new Error('write failed'), { code });
+  expect(usageError({ ...directoryNotCreated({ path: '/backup', reason: code }), cause }).blame).toBe(blame);
 });
