@@ -110,7 +110,7 @@ export async function performAlone(
         to,
         deadlineMs,
         signal,
-        fenced: (send) => locks.fenced(to, send),
+        fencedOn: (host) => (send) => locks.fenced(sessionOf(host), send),
         onProgress: (done) => report.progress(action.what, done, action.sizeBytes),
       });
       return acting(piped.finally(ended), to.host);

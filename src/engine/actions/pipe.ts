@@ -17,8 +17,8 @@ interface Piping {
   /** Excludes the time for the data. */
   readonly deadlineMs: number;
   readonly signal: AbortSignal;
-  /** Of the host that writes. */
-  readonly fenced: SendFenced;
+  /** Also for the host that reads, where a script hangs if its connection is cut: the next run finds and ends it. */
+  readonly fencedOn: (host: string) => SendFenced;
   readonly onProgress: (doneBytes: number) => void;
 }
 
@@ -32,7 +32,11 @@ export function pipeDeadlineMs({ sizeBytes }: Pipe, deadlineMs: number): number 
 /** @throws FleetError of the host whose script has failed first; INTERRUPTED as soon as the signal fires */
 export async function pipeBetween(pipe: Pipe, piping: Piping): Promise<void> {
   try {
-    requireSuccess(pipe, piping.to, await piping.fenced((fence) => attempt(pipe, piping, fence)));
+    requireSuccess(
+      pipe,
+      piping.to,
+      await piping.fencedOn(piping.to.host)((fence) => attempt(pipe, piping, fence)),
+    );
   } catch (error) {
     throw piping.signal.aborted ? interrupted() : error;
   }
@@ -56,9 +60,13 @@ async function attempt(pipe: Pipe, piping: Piping, fence: Fence): Promise<Answer
   let readerError: unknown;
   const read = async (): Promise<void> => {
     if ('host' in pipe.from) {
-      const from = piping.sessionOf(pipe.from.host);
+      const { host, script } = pipe.from;
+      const from = piping.sessionOf(host);
       const options = { deadlineMs, onStdout, signal: writerEnded.signal };
-      return requireSuccess(pipe, from, await from.runBeside(pipe.from.script, options));
+      const answer = await piping.fencedOn(host)((own) =>
+        from.runBeside(own.around(script, { restartsAs: `${host} reads to ${pipe.what}` }), options),
+      );
+      return requireSuccess(pipe, from, answer);
     }
     for await (const chunk of pipe.from.read()) {
       if (writerEnded.signal.aborted) return;

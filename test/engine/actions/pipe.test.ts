@@ -25,7 +25,7 @@ function piped(
       to: to as never,
       deadlineMs: 60_000,
       signal,
-      fenced: (send) => send(noFence),
+      fencedOn: () => (send) => send(noFence),
       onProgress,
     },
   );

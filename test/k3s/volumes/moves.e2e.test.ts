@@ -261,6 +261,21 @@ describe.skipIf(controlPlaneNeeds() !== undefined || realReleases() !== undefine
       expect([await expectWhole(), await isCordoned('agent-1')]).toEqual(['agent-1', false]);
     });
 
+    test('leave no tar on the old node after a killed run and a repair', variant, async () => {
+      await provision('data');
+      await deploy(['data']);
+      await on(lab, 'agent-1', 'cp /bin/sleep /opt/hangs');
+      await shim('agent-1', 'tar', '[ "$1" != -c ] || exec /opt/hangs 600; exec /usr/bin/tar "$@"');
+      const hanging = () => on(lab, 'agent-1', 'pgrep -cx hangs; true');
+      const running = lab.cli.start(['remove', 'agent-1', '--yes']);
+      await expect.poll(hanging, slowly).toBe('1');
+      running.kill('SIGKILL');
+      await running.ended;
+      expect(await hanging()).toBe('1');
+      expect((await afterKilled(lab.cli, ['repair', '--yes'])).code).toBe(0);
+      expect([await hanging(), await expectWhole()]).toEqual(['0', 'agent-1']);
+    });
+
     test('are whole after a run that was killed at any point', {
       ...variant,
       timeout: 1_800_000,
