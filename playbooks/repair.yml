@@ -13,5 +13,7 @@
     - name: Clean up after interrupted runs
       leftovers:
         parts: true
+    - name: Clean up after interrupted backups
+      k3s_backup_leftovers:
     - name: Uncordon the node
       k3s_uncordon:

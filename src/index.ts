@@ -3,6 +3,7 @@ export type {
   ApplyOptions,
   Backup,
   BackupList,
+  BackupVerification,
   Cluster,
   Confirm,
   Danger,
@@ -35,6 +36,7 @@ export type {
   Status,
   StatusOptions,
   UpgradeOptions,
+  VerifyBackupsOptions,
 } from './library/api.ts';
 export { type ErrorDetails, FleetError } from './library/fleet-error.ts';
 export {
@@ -54,5 +56,6 @@ export {
   saveSnapshot,
   status,
   upgrade,
+  verifyBackups,
 } from './library/operations.ts';
 export { type Plain, type PlainValue, plain } from './library/plain.ts';

@@ -71,7 +71,10 @@ export function clustersContext(invocation: Invocation, comparison?: Comparison)
               : problemView(console.withoutSecrets(one.warning), console.errPalette, 'warning'),
           );
           console.note(`${oneLine(row.name)} reported:\n${indent(lines.join('\n'), '  ')}`);
-        }
+        } else if (console.showsAllWarnings)
+          for (const one of notices)
+            if (one.kind === 'notice' && one.warning.code !== 'CONNECT_RETRIED')
+              console.warn({ ...one.warning, message: `${oneLine(row.name)}: ${one.warning.message}` });
         plans?.add(row, plan);
         const redactor = running.get(row.name);
         if (redactor !== undefined) console.redactorsInWork.delete(redactor);

@@ -44,6 +44,8 @@ export class Console {
   /** Prompts for the passphrase of a private key while the live display is paused. Must stay one function object: see `keysOpenedBy`. */
   readonly askPassphrase = (question: string): Promise<Secret> =>
     this.aside(async () => new Secret(await askSecret(question)));
+  /** Also with --quiet and --all: for a command that cron runs, and whose warnings announce a loss. */
+  showsAllWarnings = false;
   readonly #quiet: boolean;
   readonly #typed = new Map<string, Promise<Secret>>();
   #renderer: Pick<Renderer, 'print' | 'aside'> | undefined;
@@ -157,6 +159,7 @@ export class Console {
   }
 
   warn(warning: Problem): void {
-    this.note(problemView(this.withoutSecrets(warning), this.errPalette, 'warning'));
+    if (this.#quiet && !this.showsAllWarnings) return;
+    this.#print(problemView(this.withoutSecrets(warning), this.errPalette, 'warning'));
   }
 }

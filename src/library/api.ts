@@ -221,7 +221,10 @@ export interface Status {
   /** The last entry of the history. */
   readonly lastChange?: HistoryEntry;
   /** The last complete backup. Its path is on the machine that has saved it. */
-  readonly lastBackup?: Pick<Backup, 'createdAt' | 'path'>;
+  readonly lastBackup?: Pick<Backup, 'createdAt' | 'path'> & {
+    /** This is that machine, and the path does not exist. */
+    readonly isMissing?: true;
+  };
 }
 
 /** A run that has changed the cluster. */
@@ -273,8 +276,12 @@ export interface SaveBackupOptions extends OperationOptions {
   /** Public age keys to encrypt for. Without them a passphrase is required. */
   readonly recipients?: readonly string[];
   readonly passphrase?: string;
-  /** After a complete backup, all but this many are deleted, except for the last copy of a claim. */
+  /** All but this many backups are deleted. The last copy of a volume stays, and for 90 days after it has gone. */
   readonly keep?: number;
+  /** `NAMESPACE/NAME` of claims whose new content is right, although they have lost that of their last backup. */
+  readonly claims?: readonly string[];
+  /** Begins anew in a directory whose backups are gone. */
+  readonly init?: boolean;
 }
 
 export interface Backup {
@@ -289,6 +296,29 @@ export interface Backup {
   readonly leftOut: readonly string[];
   /** A file is missing or has another size. */
   readonly isDamaged: boolean;
+  readonly sizes: readonly { readonly claim: string; readonly sizeBytes: number }[];
+  /** `keep` has deleted all its volumes but the held ones, and `failed` names them. */
+  readonly isExpired: boolean;
+  /** The claims of which it has the last copy. Without `until`, the copy stays until the claim has a newer one. */
+  readonly held: readonly { readonly claim: string; readonly until?: Date }[];
+}
+
+export type VerifyBackupsOptions = Pick<RestoreOptions, 'passphrase' | 'identityFile'>;
+
+export interface BackupVerification {
+  /** Oldest first. */
+  readonly backups: readonly {
+    readonly path: string;
+    /** It has no error. */
+    readonly isGood: boolean;
+    /** Without a key only sizes and checksums were checked. */
+    readonly isDecrypted: boolean;
+    /** `NAMESPACE/NAME` of the claims that passed, and of those that would not come back from it. */
+    readonly claims: readonly string[];
+    readonly lostClaims: readonly string[];
+  }[];
+  /** Empty if all backups have passed. */
+  readonly errors: readonly ErrorDetails[];
 }
 
 export interface BackupList {

@@ -1,8 +1,10 @@
 import { FleetError, usageError } from '../core/errors.ts';
 import { Redactor, Secret } from '../core/secrets/secret.ts';
-import { type Backup as FoundBackup, findBackups, summaryOf } from '../k3s/backups/folder.ts';
+import type { Backup as FoundBackup } from '../k3s/backups/folder.ts';
 import { restoreBackup as restoreFrom } from '../k3s/backups/restore.ts';
 import { saveBackup as saveTo } from '../k3s/backups/save.ts';
+import { type BackupSummary, listBackups as summariesIn, summaryOf } from '../k3s/backups/summary.ts';
+import { publicVerdict, type VerifyOptions, verifyBackups as verifyAll } from '../k3s/backups/verify.ts';
 import type { HistoryEntry as ReportedEntry } from '../k3s/history/history.ts';
 import { loadCluster as load } from '../k3s/load/load-cluster.ts';
 import { type OperationContext, unlessAborted, warn } from '../k3s/operation/context.ts';
@@ -24,6 +26,7 @@ import type {
   ApplyOptions,
   Backup,
   BackupList,
+  BackupVerification,
   Cluster,
   History,
   HistoryEntry,
@@ -50,6 +53,7 @@ import type {
   Status,
   StatusOptions,
   UpgradeOptions,
+  VerifyBackupsOptions,
 } from './api.ts';
 import { call, detailsOf, planOf, publicError, requireSuccess } from './call.ts';
 import { checkOptions, type OptionTypes, requireWithinLimits } from './check-options.ts';
@@ -249,10 +253,12 @@ export function saveBackup(cluster: Cluster, options: SaveBackupOptions): Promis
     recipients: 'a list of strings',
     passphrase: 'a string',
     keep: 'a whole number from 1',
+    claims: 'a list of strings',
+    init: 'a boolean',
   };
   return operate('saveBackup', cluster, options, types, async (loaded, context) => {
     const own = { ...options, directory: options.to, passphrase: passphraseOf(options) };
-    return publicBackup(requireSuccess(await saveTo(loaded, own, context)).backup as FoundBackup);
+    return publicBackup(summaryOf(requireSuccess(await saveTo(loaded, own, context)).backup as FoundBackup));
   });
 }
 
@@ -260,16 +266,47 @@ export function saveBackup(cluster: Cluster, options: SaveBackupOptions): Promis
 export async function listBackups(path: string): Promise<BackupList> {
   return checked(() => {
     checkOptions('listBackups', { path }, { path: ['a string'] });
-    const { backups, errors } = findBackups(path);
+    const { backups, errors } = summariesIn(path);
     return {
-      backups: backups.toReversed().map(publicBackup),
+      backups: backups.map(publicBackup),
       errors: errors.map((error) => detailsOf(error, { sources: [], redactor: new Redactor() })),
     };
   });
 }
 
-function publicBackup(backup: FoundBackup): Backup {
-  return { ...summaryOf(backup), createdAt: new Date(backup.createdAt) };
+function publicBackup({ createdAt, held, ...rest }: BackupSummary): Backup {
+  return {
+    ...rest,
+    createdAt: new Date(createdAt),
+    held: held.map(({ claim, until }) =>
+      until === undefined ? { claim } : { claim, until: new Date(until) },
+    ),
+  };
+}
+
+/** Checks the sizes and checksums of the backups at a path, and with a key reads them as a restore would. It needs no cluster. */
+export async function verifyBackups(
+  path: string,
+  options: VerifyBackupsOptions = {},
+): Promise<BackupVerification> {
+  const types: OptionTypes<VerifyBackupsOptions> = { passphrase: 'a string', identityFile: 'a string' };
+  checked(() => checkOptions('verifyBackups', { ...options, path }, { ...types, path: ['a string'] }));
+  const nowhere = { sources: [], redactor: new Redactor() };
+  const { backups, errors } = await verifyAll({ ...keysOf(options), path }).catch((thrown: unknown) => {
+    throw publicError(thrown, nowhere);
+  });
+  return { backups: backups.map(publicVerdict), errors: errors.map((error) => detailsOf(error, nowhere)) };
+}
+
+function keysOf(
+  options: VerifyBackupsOptions,
+): Pick<VerifyOptions, 'requiresKey' | 'identityFile' | 'passphrase'> {
+  const { identityFile, passphrase } = options;
+  return {
+    identityFile,
+    passphrase: passphraseOf(options),
+    requiresKey: (identityFile ?? passphrase) !== undefined,
+  };
 }
 
 /** Brings back what is lost: the cluster if no server has its data, its empty machines, and the volumes whose data is gone. */
@@ -283,7 +320,8 @@ export function restoreBackup(cluster: Cluster, options: RestoreBackupOptions): 
     identityFile: 'a string',
   };
   return operate('restoreBackup', cluster, options, types, async (loaded, context) => {
-    const outcome = await restoreFrom(loaded, { ...options, passphrase: passphraseOf(options) }, context);
+    const { passphrase: _passphrase, ...rest } = options;
+    const outcome = await restoreFrom(loaded, { ...rest, ...keysOf(options) }, context);
     const { snapshot, joined = [], volumes = [] } = outcome.restored ?? {};
     const wasReset = snapshot !== undefined;
     return { ...resultOf(outcome), wasReset, joinedHosts: joined, volumes, tokenFile: snapshot?.tokenFile };

@@ -49,5 +49,7 @@ export function lastChangeLine({ serial, command, user, startedAt, outcome, git 
 
 export function lastBackupLine(last: LastBackup | null, now: Date): string {
   if (last === null) return 'Last backup: none. To save one: fleet backup save --to DIR';
-  return oneLine(`Last backup: ${formatAge(now.getTime() - Date.parse(last.createdAt))} ago, ${last.path}`);
+  return oneLine(
+    `Last backup: ${formatAge(now.getTime() - Date.parse(last.createdAt))} ago, ${last.path}${last.isMissing ? ', which is not there' : ''}`,
+  );
 }

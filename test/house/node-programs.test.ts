@@ -17,7 +17,7 @@ less bc uuidgen xxd hexdump`.split(/\s+/);
 const handled: Readonly<Record<string, string>> = {
   bash: 'reach connect connections api-vip find-filters test-copy relay-script',
   curl: 'download-script download-source etcd-requests file-server-script stop-container',
-  flock: 'lock-scripts',
+  flock: 'lock-scripts save-lock',
   getent: 'reach requirements leftovers user-kubectl find-filters resolve-paths',
   gzip: 'save-sqlite restore-sqlite snapshot-content',
   nc: 'connect api-vip relay-script',

@@ -50,12 +50,12 @@ it('exports exactly this, for good', () => {
   );
   const values = Object.keys(library).sort();
   expect(values.join(' ')).toBe(
-    'FleetError apply history listBackups listSnapshots loadCluster plain plan recover removeNodes reset restoreBackup restoreSnapshot rollback saveBackup saveSnapshot status upgrade',
+    'FleetError apply history listBackups listSnapshots loadCluster plain plan recover removeNodes reset restoreBackup restoreSnapshot rollback saveBackup saveSnapshot status upgrade verifyBackups',
   );
   expect(names.filter((name) => !values.includes(name)).join(' ')).toBe(
-    'ApplyOptions Backup BackupList Cluster Confirm Danger FleetEvent History HistoryEntry Inventory LoadOptions NodeStatus OperationOptions Plan PlannedChange PlanOptions ' +
+    'ApplyOptions Backup BackupList BackupVerification Cluster Confirm Danger FleetEvent History HistoryEntry Inventory LoadOptions NodeStatus OperationOptions Plan PlannedChange PlanOptions ' +
       'RecoverOptions RecoverResult RemoveOptions ResetOptions RestoreBackupOptions RestoreBackupResult RestoreOptions RestoreResult Result RollbackOptions RollbackResult SaveBackupOptions SavedSnapshot SaveSnapshotOptions Snapshot SnapshotList Status ' +
-      'StatusOptions UpgradeOptions ErrorDetails Plain PlainValue',
+      'StatusOptions UpgradeOptions VerifyBackupsOptions ErrorDetails Plain PlainValue',
   );
 });
 

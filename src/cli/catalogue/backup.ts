@@ -13,7 +13,7 @@ const subcommands = [
     name: 'save',
     summary: 'Copy the datastore and all local-path volumes to this machine, encrypted',
     details:
-      'Pods that write are paused for a moment, and none restarts. The exit code is 1 if a volume is missing.',
+      'Pods that write are paused for a moment, and none restarts. It waits up to ten minutes for another run or save. The exit code is 1 if a volume is missing. Warnings are shown with --quiet too.',
     groups: changeClusterGroups,
     flags: [
       {
@@ -26,7 +26,16 @@ const subcommands = [
       {
         flags: '--keep <count>',
         description:
-          'After a complete backup, delete all but this many, except for the last copy of a claim.',
+          'Delete all but this many backups. The last copy of a volume stays, and for 90 days after it has gone.',
+      },
+      {
+        flags: '--claim <namespace/name>',
+        description: 'Accept the new content of this claim, which has lost that of its last backup.',
+        repeatable: true,
+      },
+      {
+        flags: '--init',
+        description: 'Begin anew in a directory whose backups are gone, such as a new disk at the same path.',
       },
     ],
     usual: ['inventory', 'to', 'recipient', 'keep', 'all'],
@@ -45,7 +54,24 @@ const subcommands = [
     arguments: [path],
     groups: ['output'],
     usual: ['output'],
-    examples: [['Show their times, sizes and what they lack', 'fleet backup ls /backup']],
+    examples: [
+      ['Show their times, sizes and what they lack', 'fleet backup ls /backup'],
+      ['Show each claim with its size', 'fleet backup ls /backup -v'],
+    ],
+  },
+  {
+    name: 'verify',
+    summary: 'Prove that backups can be restored, without the cluster',
+    details:
+      'Without a key it checks sizes and checksums. With the key it also reads every file as a restore would, and writes nothing to a disk. The exit code is 1 if a claim would not come back.',
+    arguments: [path],
+    groups: ['output'],
+    flags: [identity, passphraseFile],
+    usual: ['identity'],
+    examples: [
+      ['Check the checksums of all backups', 'fleet backup verify /backup'],
+      ['Test the key and the content too', 'fleet backup verify /backup --identity key.txt'],
+    ],
   },
   {
     name: 'restore',
@@ -86,7 +112,7 @@ export const backupCommand = {
   name: 'backup',
   summary: 'Save the cluster with its volumes, and bring them back',
   arguments: [
-    { name: '<action>', description: 'save, ls or restore.' },
+    { name: '<action>', description: 'save, ls, verify or restore.' },
     { name: '[path]', description: 'A backup, or a directory with some.' },
   ],
   groups: changeClusterGroups,

@@ -101,6 +101,7 @@ export { k3sUpgradableStep } from '../preflight/upgradable.ts';
 export { k3sUpgradePathStep } from '../preflight/upgrade-path.ts';
 export { k3sRegistriesStep } from '../registries/registries.ts';
 export { k3sAbsentStep } from '../removal/absent.ts';
+export { k3sBackupLeftoversStep } from '../removal/backup-leftovers.ts';
 export { k3sClaimsAbsentStep } from '../removal/claims-absent.ts';
 export { k3sFormerLabelsStep } from '../removal/former-labels.ts';
 export { k3sLeftoversStep } from '../removal/leftovers.ts';

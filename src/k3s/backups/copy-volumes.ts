@@ -1,30 +1,21 @@
 import { posix } from 'node:path';
-import { PassThrough } from 'node:stream';
-import { deferred } from '../../core/deferred.ts';
+import { TarError } from '../../core/archives/tar.ts';
 import { FleetError } from '../../core/errors.ts';
-import type { ShellScript } from '../../core/shell.ts';
+import { retry } from '../../core/retry.ts';
 import { fileSystems } from '../../engine/hosts/file-systems.ts';
-import type { HostSession } from '../../engine/hosts/host-session.ts';
-import { slowestBytesPerMs } from '../../engine/transfer/upload.ts';
-import type { Answer } from '../../ssh/connection.ts';
 import type { K3sNodeView } from '../node-view/node-view.ts';
 import type { HostQueries } from '../operation/query-hosts.ts';
-import { fetchDeadlineMs, readSource } from '../snapshots/download-source.ts';
+import type { JudgedVolume } from '../volumes/begun-anew.ts';
 import type { ProvisionedVolume } from '../volumes/facts/pinned-volumes.ts';
-import {
-  beginScript,
-  firstPassScript,
-  holdWorkFolder,
-  type Moment,
-  secondPassScripts,
-  settledIn,
-  settleScript,
-} from '../volumes/moment.ts';
+import { foundDirectories } from '../volumes/facts/saved-directories.ts';
+import type { Pause } from '../volumes/moment.ts';
 import { reserveOn } from '../volumes/plan-moves.ts';
+import { idOf, type SavedDirectory, TimeSample } from '../volumes/rules/saved-directory.ts';
 import { hasGnuTar } from '../volumes/stream.ts';
+import { copyMoment, type PartName } from './copy-moment.ts';
 import { noMoment, volumesNotSaved } from './error-codes.ts';
 import { installationOf, type ProbedPod } from './facts.ts';
-import type { BackupFile, SavedVolume } from './format.ts';
+import type { SavedVolume } from './format.ts';
 import type { NewFolder } from './new-folder.ts';
 
 /** Volumes of one node that must be a copy of one moment. */
@@ -32,6 +23,8 @@ export interface Copying {
   readonly node: K3sNodeView;
   readonly nodeName: string;
   readonly volumes: readonly ProvisionedVolume[];
+  /** As they were when the save began. */
+  readonly judged: readonly JudgedVolume[];
   readonly query: HostQueries;
   /** As they are now. */
   readonly listPods: () => Promise<readonly ProbedPod[]>;
@@ -47,8 +40,8 @@ export interface Copied {
 /** For pods without a liveness probe. Most clients have given up by then. */
 const longestPauseS = 60;
 
-/** Each script of the copy has its own deadline. */
-const holdsForMs = 14 * 86_400_000;
+/** A writer can spoil an archive by chance: the tar of BusyBox gives up on a file that shrinks. */
+const attempts = 3;
 
 /** A thawed pod needs time to answer the probe that is under way. */
 export function pauseLimitS(pods: readonly Pick<ProbedPod, 'restartsAfterS'>[]): number {
@@ -56,117 +49,116 @@ export function pauseLimitS(pods: readonly Pick<ProbedPod, 'restartsAfterS'>[]):
 }
 
 /** Leaves no file if it fails. @throws FleetError VOLUME_NOT_SAVED, FILE_UNWRITABLE, or that of a lost connection */
-export async function copyVolumes(copying: Copying): Promise<Copied> {
-  const { node, volumes, query, folder } = copying;
-  const session = query.session(node.host);
-  const held = new PassThrough();
-  const created = deferred<string>();
-  const holding = session
-    .runBeside(holdWorkFolder(volumes[0]?.path ?? ''), {
-      deadlineMs: holdsForMs,
-      stdin: held,
-      onStdout: (line) => created.resolve(line.toString().replace(/\n$/, '')),
-    })
-    .then((answer) => created.reject(failureOf(copying, answer)), created.reject);
-  try {
-    return await copyMoment(copying, session, await created.promise);
-  } catch (thrown) {
-    for (const name of volumes.flatMap((volume) => Object.values(fileNames(volume))))
-      await folder.remove(name);
-    throw thrown;
-  } finally {
-    held.end();
-    await holding;
-  }
+export function copyVolumes(copying: Copying): Promise<Copied> {
+  const { volumes, folder } = copying;
+  return retry(
+    () => copyOnce(copying),
+    async (thrown, retries) => {
+      for (const name of volumes.flatMap((volume) => Object.values(fileNames(volume))))
+        await folder.remove(name);
+      if (!(thrown instanceof TarError)) throw thrown;
+      if (retries + 1 < attempts) return 0;
+      throw notSaved(copying, `its archive would not unpack in ${attempts} attempts: ${thrown.reason}`);
+    },
+  );
 }
 
-async function copyMoment(copying: Copying, session: HostSession, work: string): Promise<Copied> {
+async function copyOnce(copying: Copying): Promise<Copied> {
   const { node, volumes, query, folder } = copying;
   const dataFolder = node.settings.k3sServerLocation;
   const paths = volumes.map(({ path }) => path);
   const [tar, disk, installations] = [
     hasGnuTar(dataFolder),
-    fileSystems([posix.dirname(work)]),
+    fileSystems([posix.dirname(paths[0] ?? '')]),
     paths.map(installationOf),
   ];
   const facts = await query.host(node.host, [tar, disk, ...installations]);
   if (facts.failed !== undefined) throw facts.failed;
-  const moment: Moment = { dataFolder, paths, work, isGnu: facts.of(tar) === true };
-  const run = async (script: ShellScript): Promise<string> => {
-    const answer = await session.runBeside(script, { deadlineMs: fetchDeadlineMs });
-    if (answer.code !== 0) throw failureOf(copying, answer);
-    return answer.stdout;
+  const isGnu = facts.of(tar) === true;
+  const judged = volumes.map(({ name }) => copying.judged.find((one) => one.name === name));
+  const samples = judged.map((one) => new TimeSample(one?.hasBegunAnew ? [] : one?.saved?.writtenAtS));
+  let pods: readonly ProbedPod[] = [];
+  const pause = async (): Promise<Pause> => {
+    pods = (await copying.listPods()).filter(({ claims }) =>
+      volumes.some(({ claim }) => claims.includes(claim)),
+    );
+    const [fileSystem] = facts.of(disk) ?? [];
+    return {
+      pods: pods.map(({ uid }) => uid),
+      limitS: pauseLimitS(pods),
+      reserveBytes: fileSystem === undefined ? 0 : reserveOn(node, fileSystem),
+    };
   };
-  const sizes = (await run(beginScript(moment))).split('\n').map(Number);
-  const fetch = async (read: ShellScript, name: string, index: number): Promise<BackupFile> => {
-    const deadlineMs = fetchDeadlineMs + (sizes[index] ?? 0) / slowestBytesPerMs;
-    let adding: Promise<BackupFile> | undefined;
-    const [answer, file] = await readSource(session, { read, deadlineMs }, (chunks) => {
-      adding = folder.add(name, chunks);
-      return adding;
-      // After a lost connection, the file must be there before it is removed.
-    }).finally(() => adding);
-    if (answer.code !== 0) throw failureOf(copying, answer);
-    return file;
-  };
-  const archives: BackupFile[] = [];
-  for (const [index, volume] of volumes.entries())
-    archives.push(await fetch(firstPassScript(moment, index), fileNames(volume).archive, index));
-
-  const pods = (await copying.listPods()).filter(({ claims }) =>
-    volumes.some(({ claim }) => claims.includes(claim)),
-  );
-  const [fileSystem] = facts.of(disk) ?? [];
-  const pause = {
-    pods: pods.map(({ uid }) => uid),
-    limitS: pauseLimitS(pods),
-    reserveBytes: fileSystem === undefined ? 0 : reserveOn(node, fileSystem),
-  };
-  const settled = settledIn(await run(settleScript(moment, pause)));
-  if ('failure' in settled) {
-    const probed = pods.find((pod) => pause.limitS < longestPauseS && pauseLimitS([pod]) === pause.limitS);
-    const details = { ...settled, volumes, limitS: pause.limitS, probed: probed?.name };
-    throw new FleetError({ ...noMoment(details), host: node.host });
-  }
-  const { pausedMs } = settled;
-  const saved: SavedVolume[] = [];
-  for (const [index, volume] of volumes.entries()) {
-    const [names, scripts] = [fileNames(volume), secondPassScripts(moment, index)];
-    const { entries = 0, files = 0 } = settled.volumes[index] ?? {};
-    saved.push({
-      name: volume.name,
-      claim: volume.claim,
-      path: volume.path,
-      node: copying.nodeName,
-      installation: facts.of(installations[index]) ?? '',
-      isHostPath: volume.manifest.spec.hostPath !== undefined,
-      isGnu: moment.isGnu,
-      entries,
-      files,
-      archive: archives[index] as BackupFile,
-      secondPass:
-        pausedMs === undefined
-          ? undefined
-          : {
-              keep: await fetch(scripts.keep, names.keep, index),
-              changes: await fetch(scripts.changes, names.changes, index),
-            },
+  const copied = await copyMoment({
+    session: query.session(node.host),
+    dataFolder,
+    isGnu,
+    paths,
+    pause,
+    store: (index, part, chunks) => folder.add(fileNames(volumes[index] as ProvisionedVolume)[part], chunks),
+    onMember: (index, { mtimeS, ctime }) => samples[index]?.add(mtimeS, Math.floor(Number(ctime))),
+    errorOf: ({ code, stderr }) =>
+      notSaved(copying, stderr.trim() || `a script has ended with status ${code}`),
+  });
+  if ('failure' in copied) {
+    const limitS = pauseLimitS(pods);
+    const probed = pods.find((pod) => limitS < longestPauseS && pauseLimitS([pod]) === limitS);
+    throw new FleetError({
+      ...noMoment({ ...copied, volumes, limitS, probed: probed?.name }),
+      host: node.host,
     });
   }
-  const isPaused = pausedMs !== undefined && pods.length > 0;
+  const directories = await savedDirectoriesOf(copying, judged, samples);
+  const { pausedMs } = copied;
   return {
-    volumes: saved,
-    pause: isPaused ? { pods: pods.map(({ name }) => name), ms: pausedMs } : undefined,
+    volumes: volumes.map(({ name, claim, path, manifest }, index) => ({
+      name,
+      claim,
+      path,
+      node: copying.nodeName,
+      installation: facts.of(installations[index]) ?? '',
+      directory: directories[index],
+      isHostPath: manifest.spec.hostPath !== undefined,
+      isGnu,
+      ...(copied.volumes[index] as (typeof copied.volumes)[number]),
+    })),
+    pause:
+      pausedMs === undefined || pods.length === 0
+        ? undefined
+        : { pods: pods.map(({ name }) => name), ms: pausedMs },
   };
 }
 
+/** @throws FleetError VOLUME_NOT_SAVED unless the copy is of the directories that were judged, which may be hours ago */
+async function savedDirectoriesOf(
+  copying: Copying,
+  judged: readonly (JudgedVolume | undefined)[],
+  samples: readonly TimeSample[],
+): Promise<readonly SavedDirectory[]> {
+  const { node, volumes, query } = copying;
+  const fact = foundDirectories(
+    node.settings.k3sServerLocation,
+    volumes.map(({ path }) => ({ path, saved: undefined })),
+  );
+  query.session(node.host).facts.forget([fact.key]);
+  const result = await query.host(node.host, [fact]);
+  const error = result.errorOf(fact);
+  if (error !== undefined) throw error;
+  return volumes.map(({ path }, index) => {
+    const [found, before] = [result.of(fact)?.get(path), judged[index]];
+    if (found === undefined || before === undefined || idOf(found) !== idOf(before.directory))
+      throw notSaved(copying, `${path} was replaced or unmounted during the backup`);
+    const origin = (before.hasBegunAnew ? undefined : before.saved?.origin) ?? idOf(found);
+    return { inode: found.inode, bornS: found.bornS, origin, writtenAtS: samples[index]?.times ?? [] };
+  });
+}
+
 /** `shop_data-db-0.tar.age`. No name of a claim has `_`, and a file name has at most 255 bytes. */
-function fileNames({ name, claim }: ProvisionedVolume): Record<'archive' | 'keep' | 'changes', string> {
+function fileNames({ name, claim }: ProvisionedVolume): Record<PartName, string> {
   const stem = claim === '' || claim.length > 200 ? name : claim.replace('/', '_');
   return { archive: `${stem}.tar.age`, keep: `${stem}_keep.age`, changes: `${stem}_changes.tar.age` };
 }
 
-function failureOf({ node, volumes }: Copying, { code, stderr }: Answer): FleetError {
-  const reason = stderr.trim() || `a script has ended with status ${code}`;
+function notSaved({ node, volumes }: Copying, reason: string): FleetError {
   return new FleetError({ ...volumesNotSaved({ volumes, reason }), host: node.host });
 }

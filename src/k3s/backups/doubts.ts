@@ -8,7 +8,7 @@ import {
   claimsMadeAgain,
   earlierClusterFound,
   momentsMixed,
-  volumesBegunAnew,
+  volumesMayBeNew,
 } from './error-codes.ts';
 import { installationOf } from './facts.ts';
 import { copyOf } from './needs.ts';
@@ -37,7 +37,7 @@ export async function doubtsAbout(
       : []),
     ...(lacking.length === 0 ? [] : [backupLacks({ path: newest.path, failed: lacking })]),
     ...(remade.length === 0 || plan.finishes ? [] : [claimsMadeAgain({ claims: remade })]),
-    ...(anew.length === 0 ? [] : [volumesBegunAnew({ claims: anew })]),
+    ...(anew.length === 0 ? [] : [volumesMayBeNew({ claims: anew })]),
   ];
 }
 
@@ -53,7 +53,7 @@ function mixedMoments({ survey, needs, all }: RestorePlan): readonly Claims[] {
     .filter((volumes) => new Set(volumes.map(sourceOf)).size > 1);
 }
 
-/** The claims with data whose directory the kubelet may have created again, empty. */
+/** The claims with data whose directory the kubelet may have created again, if their copy does not tell which directory it is of. */
 async function begunAnew(
   { survey, machines, all }: RestorePlan,
   query: HostQueries,
@@ -61,7 +61,8 @@ async function begunAnew(
   const claims = (survey?.volumes ?? []).map(async (volume) => {
     const { saved } = copyOf(volume, all, false) ?? {};
     const machine = machines.find(({ node }) => node === volume.node);
-    if (saved?.isHostPath !== true || machine?.contents.get(volume.path) !== 'data') return [];
+    const isKnown = survey?.judged.some((one) => one.name === volume.name && one.saved !== undefined);
+    if (isKnown || saved?.isHostPath !== true || machine?.contents.get(volume.path) !== 'data') return [];
     const fact = installationOf(volume.path);
     return (await query.host(machine.host.name, [fact])).of(fact) === saved.installation ? [] : volume.claim;
   });

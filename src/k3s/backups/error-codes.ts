@@ -1,7 +1,9 @@
 import { declareError } from '../../core/declare-error.ts';
 import { formatDeadline, formatDuration } from '../../core/duration-text.ts';
 import { quote } from '../../core/shell.ts';
+import { visible } from '../../core/terminal-text.ts';
 import { formatBytes, nameList, oneLine } from '../../core/wording.ts';
+import { locked, lockLost } from '../../engine/locks/error-codes.ts';
 import { goneHostReachable } from '../restore/error-codes.ts';
 import { noPassphraseToEncrypt } from '../snapshots/error-codes.ts';
 import { stillUnhealthy } from '../status/error-codes.ts';
@@ -16,7 +18,7 @@ import {
 import type { Settled } from '../volumes/moment.ts';
 import { claimsText, exampleMove } from '../volumes/rules/move.ts';
 import { emptyVolumeAdvice } from '../volumes/volume-text.ts';
-import { backupFormat } from './format.ts';
+import { backupFormat, heldForDays } from './format.ts';
 
 const { volumes } = exampleMove;
 const path = '/backup/shop/2027-01-09T030000Z';
@@ -89,9 +91,9 @@ export const noMoment = volumesNotSaved.variant({
 
 export const backupIncomplete = declareError('BACKUP_INCOMPLETE', {
   explanation:
-    'A backup was written, and lacks volumes. It does not count for `status` and `--keep`. A restore from its directory takes these volumes from an older backup.',
+    'A backup was written, and lacks volumes. It does not count for `status`, and `--keep` spares the last good copy of these volumes. A restore from its directory takes these volumes from an older backup.',
   message: ({ path, failed }: { path: string; failed: readonly string[] }) =>
-    `${oneLine(path)} is written, and lacks ${nameList(failed, 12)}; no older backup was deleted`,
+    `${oneLine(path)} is written, and lacks ${nameList(failed, 12)}`,
   fix: 'Fix the errors above, and save again.',
   example: { path, failed: ['shop/data-db-0'] },
 });
@@ -101,6 +103,87 @@ export const backupLacks = backupIncomplete.variant({
     `${oneLine(path)} lacks ${nameList(failed, 12)}`,
   fix: 'If an older backup has them, name the directory that has both.',
   example: { path, failed: ['shop/data-db-0'] },
+});
+
+export const claimsNotBack = backupIncomplete.variant({
+  message: ({ path, failed }: { path: string; failed: readonly string[] }) =>
+    `${oneLine(path)} would not bring back ${failed.join(', ')}`,
+  fix: 'Save a new backup now, and keep the older ones until it has passed.',
+  example: { path, failed: ['shop/data-db-0'] },
+});
+
+export const lastCopyHeld = declareError('LAST_COPY_HELD', {
+  explanation: `A volume is gone or has begun anew, and \`--keep\` spares its last copy for ${heldForDays} days. The first save that misses it warns, and so do those of the last week.`,
+  message: ({ path, volume, until }: { path: string; volume: Claims[number]; until: string | undefined }) =>
+    `the volume of ${claimsText([volume])} is gone or has begun anew, and its last copy stays in ${oneLine(path)} ${until === undefined ? `until ${heldForDays} days after the claim's next backup` : `only until ${until.slice(0, 10)}`}`,
+  fix: ({ path, volume: { claim } }) =>
+    claim === ''
+      ? 'To keep the copy for longer, rename that directory.'
+      : `To get the data back, create the claim if it is missing, then run: fleet backup restore ${quote(path)} --claim ${quote(claim)}. To keep the copy for longer, rename that directory. If nobody needs it, add the claim to backup_exclude.`,
+  library: {
+    fix: 'To get the data back, call restoreBackup with that path and the option claims. To keep the copy for longer, rename that directory.',
+  },
+  example: { path, volume: { name: 'pvc-1f0c', claim: 'shop/data-db-0' }, until: '2027-04-10T03:00:00.000Z' },
+});
+
+export const backupNotDeleted = declareError('BACKUP_NOT_DELETED', {
+  explanation: 'The new backup is saved, but `--keep` could not delete an older one.',
+  message: ({ path, reason }: { path: string; reason: string }) =>
+    `the backup is saved, but ${oneLine(path)} has expired and cannot be deleted: ${reason}`,
+  fix: 'Fix the reported cause. The next save deletes it.',
+  example: { path, reason: 'permission denied' },
+});
+
+export const targetEmptied = declareError('BACKUP_TARGET_EMPTY', {
+  explanation:
+    'This machine has saved the cluster to a directory before, and none of those backups is there. If its disk is not mounted, a new backup would go to the system disk.',
+  message: ({ directory }: { directory: string }) =>
+    `${oneLine(directory)} has no backup of this cluster, although this machine has saved there before`,
+  fix: 'Mount its disk, and run again. If this is a new disk, or you have deleted the backups, begin anew there: run the same command once with --init.',
+  library: { fix: 'Mount its disk. To begin anew there, set the option init once.' },
+  example: { directory: '/backup/shop' },
+});
+
+export const initNotNeeded = targetEmptied.variant({
+  message: ({ directory }: { directory: string }) =>
+    `${oneLine(directory)} has backups, so there is no need to begin anew there`,
+  fix: 'Leave out --init: with it, a disk that is not mounted goes unnoticed.',
+  library: { fix: 'Leave out the option init: with it, a disk that is not mounted goes unnoticed.' },
+  example: { directory: '/backup/shop' },
+});
+
+export const backupNotRecorded = declareError('BACKUP_NOT_RECORDED', {
+  explanation:
+    'No server could note a backup or a restore, so `fleet status` knows only the state before it. This is a warning.',
+  message: ({ reason }: { reason: string }) => `no server has recorded the backup: ${reason}`,
+  fix: 'Fix the reported cause before the next backup.',
+  example: { reason: 'No space left on device' },
+});
+
+const owner = 'ops@nas, process 4242 of 3f2a9c1b7d05, run 20270109-030000-a1b2c3';
+
+export const stillLocked = locked.variant({
+  message: ({
+    kind,
+    host,
+    owner,
+    waitedMs,
+  }: {
+    kind: 'save' | 'run';
+    host: string;
+    owner: string;
+    waitedMs: number;
+  }) =>
+    `after ${formatDeadline(waitedMs)} another ${kind} still holds the lock on ${host}: ${visible(owner)}`,
+  fix: 'Save again when it has ended. If it hangs, end that process.',
+  example: { kind: 'save', host: 'server1', owner, waitedMs: 600_000 },
+});
+
+export const saveTakenOver = lockLost.variant({
+  message: ({ host, owner }: { host: string; owner: string }) =>
+    `this save has stood still, and another has taken over the lock on ${host}: ${visible(owner)}`,
+  fix: 'See fleet backup ls for the backup of the other save, and check that the target disk answers.',
+  example: { host: 'server1', owner },
 });
 
 export const storageLeftOut = declareError('NOT_IN_BACKUP', {
@@ -140,9 +223,9 @@ export const snapshotLeft = declareError('SNAPSHOT_LEFT', {
 
 export const backupDamaged = declareError('BACKUP_DAMAGED', {
   explanation:
-    'A file of a backup is missing or changed. A restore checks the files that it needs before it changes anything.',
-  message: ({ file, reason }: { file: string; reason: string; claim?: string | undefined }) =>
-    `${oneLine(file)} is damaged: ${reason}`,
+    'A file of a backup is missing or changed, or would not unpack. `fleet backup verify` checks all files, and a restore those that it needs.',
+  message: ({ file, reason, claim }: { file: string; reason: string; claim?: string | undefined }) =>
+    `${oneLine(file)}${claim ? `, the copy of ${claim},` : ''} is damaged: ${reason}`,
   fix: ({ claim }) =>
     `Name another copy of this backup, or an older one of fleet backup ls.${claim ? ` To restore all but this volume, add -e backup_exclude=${quote(claim)}.` : ''}`,
   example: {
@@ -169,6 +252,15 @@ export const noBackupFound = declareError('BACKUP_UNKNOWN', {
       ? 'Name the directory that fleet backup save --to has got, or a backup in it.'
       : `If the cluster had another name, give its directory: ${oneLine(nameList(others))}`,
   example: { path: '/backup', name: 'shop', others: ['/backup/staging'] },
+});
+
+export const noBackupToVerify = noBackupFound.variant({
+  message: ({ path }: { path: string }) => `${oneLine(path)} has no backup`,
+  fix: 'Check that its disk is mounted, and name the directory that fleet backup save --to has got, or a backup in it.',
+  library: {
+    fix: 'Check that its disk is mounted, and name the directory that saveBackup has got, or a backup in it.',
+  },
+  example: { path: '/backup' },
 });
 
 export const snapshotNotInBackup = noBackupFound.variant({
@@ -219,7 +311,14 @@ export const claimNotInBackup = declareError('CLAIM_UNKNOWN', {
   message: ({ claim }: { claim: string; similar: string | undefined }) =>
     `the backup has no claim ${JSON.stringify(claim)}`,
   fix: ({ similar }) =>
-    `${similar === undefined ? 'Write NAMESPACE/NAME.' : `Did you mean ${similar}?`} fleet backup ls --output json lists the claims of each backup.`,
+    `${similar === undefined ? 'Write NAMESPACE/NAME.' : `Did you mean ${similar}?`} fleet backup ls -v lists the claims of each backup.`,
+  example: { claim: 'data-db-0', similar: 'shop/data-db-0' },
+});
+
+export const claimNotInCluster = claimNotInBackup.variant({
+  message: ({ claim }: { claim: string; similar: string | undefined }) =>
+    `the cluster has no claim ${JSON.stringify(claim)} with a local-path volume`,
+  fix: ({ similar }) => (similar === undefined ? 'Write NAMESPACE/NAME.' : `Did you mean ${similar}?`),
   example: { claim: 'data-db-0', similar: 'shop/data-db-0' },
 });
 
@@ -246,7 +345,7 @@ export const claimsMadeAgain = declareError('CLAIM_NOT_RESTORED', {
   example: { claims: ['shop/data-db-0'] },
 });
 
-export const volumesBegunAnew = claimsMadeAgain.variant({
+export const volumesMayBeNew = claimsMadeAgain.variant({
   message: ({ claims }: { claims: readonly string[] }) =>
     `claims have data, but have got another node or disk since the backup, where their pods may have begun anew: ${nameList(claims, 12)}`,
   fix: ({ claims }) => `Unless you have restored or moved them, add --claim ${quote(claims[0] ?? '')}`,

@@ -12,7 +12,6 @@ import {
   type BackupFile,
   type BackupIndex,
   backupFormat,
-  bytesOf,
   filesOf,
   indexName,
   indexSchema,
@@ -22,8 +21,8 @@ import {
 
 export interface Backup extends BackupIndex {
   readonly path: string;
-  /** A file is missing or has another size. */
-  readonly isDamaged: boolean;
+  /** The names of the files that are missing or have another size. */
+  readonly damaged: readonly string[];
 }
 
 export interface FoundBackups {
@@ -31,30 +30,6 @@ export interface FoundBackups {
   readonly backups: readonly Backup[];
   /** One for each `backup.json` that cannot be read. */
   readonly errors: readonly FleetError[];
-}
-
-/** What `fleet backup ls` and the library show. */
-export interface BackupSummary
-  extends Pick<Backup, 'path' | 'createdAt' | 'failed' | 'leftOut' | 'isDamaged'> {
-  readonly cluster: string;
-  readonly sizeBytes: number;
-  /** For a retained volume without a claim, the name of its PersistentVolume. */
-  readonly claims: readonly string[];
-}
-
-export function summaryOf(backup: Backup): BackupSummary {
-  const { path, cluster, createdAt, volumes, failed, leftOut, isDamaged } = backup;
-  const claims = volumes.map(({ claim, name }) => claim || name);
-  return {
-    path,
-    cluster: cluster.name,
-    createdAt,
-    sizeBytes: bytesOf(filesOf(backup)),
-    claims,
-    failed,
-    leftOut,
-    isDamaged,
-  };
 }
 
 export function isBackup(path: string): boolean {
@@ -91,14 +66,18 @@ function readBackup(path: string): Backup | FleetError {
   try {
     index = JSON.parse(readFileSync(file, 'utf8'));
   } catch (cause) {
-    return damaged(file, cause instanceof SyntaxError ? 'it is not JSON' : whyFailed(cause));
+    return damagedFile(file, cause instanceof SyntaxError ? 'it is not JSON' : whyFailed(cause));
   }
   if (isDict(index) && typeof index.format === 'number' && index.format > backupFormat)
     return new FleetError({ ...backupFormatNewer({ path, format: index.format }), where: { file } });
   const problem = schemaProblem(indexSchema, index);
-  if (problem !== undefined) return damaged(file, problem);
+  if (problem !== undefined) return damagedFile(file, problem);
   const valid = index as BackupIndex;
-  return { ...valid, path, isDamaged: filesOf(valid).some((one) => sizeOf(path, one) !== one.sizeBytes) };
+  return { ...valid, path, damaged: wrongSizes(path, valid) };
+}
+
+export function wrongSizes(path: string, index: BackupIndex): readonly string[] {
+  return filesOf(index).flatMap((one) => (sizeOf(path, one) === one.sizeBytes ? [] : one.name));
 }
 
 function sizeOf(folder: string, { name }: BackupFile): number | undefined {
@@ -109,11 +88,14 @@ function sizeOf(folder: string, { name }: BackupFile): number | undefined {
 export async function requireIntact({ path }: Backup, file: BackupFile, claim?: string): Promise<void> {
   const own = join(path, file.name);
   const size = sizeOf(path, file);
-  if (size === undefined) throw damaged(own, 'it is missing', claim);
-  if (size !== file.sizeBytes) throw damaged(own, `it has ${size} of ${file.sizeBytes} bytes`, claim);
-  if ((await sha256Of(own)) !== file.sha256) throw damaged(own, 'its checksum differs', claim);
+  if (size === undefined) throw damagedFile(own, 'it is missing', claim);
+  if (size !== file.sizeBytes) throw damagedFile(own, `it has ${size} of ${file.sizeBytes} bytes`, claim);
+  const sha256 = await sha256Of(own).catch((cause: unknown) => {
+    throw damagedFile(own, `it cannot be read: ${whyFailed(cause)}`, claim);
+  });
+  if (sha256 !== file.sha256) throw damagedFile(own, 'its checksum differs', claim);
 }
 
-function damaged(file: string, reason: string, claim?: string): FleetError {
+export function damagedFile(file: string, reason: string, claim?: string): FleetError {
   return new FleetError({ ...backupDamaged({ file, reason, claim }), where: { file } });
 }

@@ -1,4 +1,5 @@
 import { type Static, Type } from '@sinclair/typebox';
+import { savedDirectorySchema } from '../volumes/rules/saved-directory.ts';
 
 /** `backup.json`, the one file of a backup that is not encrypted. docs/backups.md describes the others. */
 
@@ -24,6 +25,8 @@ const volumeSchema = Type.Object({
   node: Type.String(),
   /** Changes when the node is reinstalled, or gets another disk for its volumes. */
   installation: Type.String(),
+  /** Absent in the first backups of this format, which have only `installation`. */
+  directory: Type.Optional(savedDirectorySchema),
   /** The kubelet creates the directory of such a volume if it is missing. */
   isHostPath: Type.Boolean(),
   isGnu: Type.Boolean(),
@@ -35,11 +38,25 @@ const volumeSchema = Type.Object({
   secondPass: Type.Optional(Type.Object({ keep: fileSchema, changes: fileSchema })),
 });
 
+const timeSchema = Type.String({ pattern: '^\\d{4}-\\d\\d-\\d\\dT[\\d:.]+Z$' });
+
+/** How long the last copy of a volume stays after the volume has gone. */
+export const heldForDays = 90;
+
+/** The last copy of a volume, which is in an older backup. */
+const holdSchema = Type.Object({
+  /** The names of that backup and of the PersistentVolume. */
+  backup: Type.String(),
+  volume: Type.String(),
+  /** Absent while the claim exists and has no newer copy. */
+  until: Type.Optional(timeSchema),
+});
+
 export const indexSchema = Type.Object({
   format: Type.Integer({ enum: [backupFormat] }),
   /** Of its directory. A backup that somebody has renamed is never deleted. */
   name: Type.String(),
-  createdAt: Type.String({ pattern: '^\\d{4}-\\d\\d-\\d\\dT[\\d:.]+Z$' }),
+  createdAt: timeSchema,
   /** `name` is that of the cluster's directory. The others are as in the cluster record. */
   cluster: Type.Object({ name: Type.String(), id: Type.String(), generation: Type.String() }),
   /** The hosts of the inventory. */
@@ -52,11 +69,21 @@ export const indexSchema = Type.Object({
   failed: Type.Array(Type.String()),
   /** Those that it leaves out on purpose: excluded ones, and those of other storage. */
   leftOut: Type.Array(Type.String()),
+  /** What `--keep` has spared when this backup was saved. The next save goes on from it. */
+  holds: Type.Optional(Type.Array(holdSchema)),
+  /** `--keep` has deleted all but its held volumes. The others are in `failed`, so that no fleet takes it for complete. */
+  isExpired: Type.Optional(Type.Boolean()),
 });
 
 export type BackupFile = Static<typeof fileSchema>;
 export type SavedVolume = Static<typeof volumeSchema>;
+export type Hold = Static<typeof holdSchema>;
 export type BackupIndex = Static<typeof indexSchema>;
+
+/** The claim, or for a retained volume without one, its PersistentVolume. */
+export function labelOf({ claim, name }: Pick<SavedVolume, 'claim' | 'name'>): string {
+  return claim || name;
+}
 
 export function filesOfVolume({ archive, secondPass }: SavedVolume): readonly BackupFile[] {
   return secondPass === undefined ? [archive] : [archive, secondPass.keep, secondPass.changes];
@@ -73,4 +100,8 @@ export function bytesOf(files: readonly BackupFile[]): number {
 /** `2027-01-09T030000Z`: Windows allows no colon. */
 export function backupName(at: Date): string {
   return `${at.toISOString().slice(0, 19).replaceAll(':', '')}Z`;
+}
+
+export function indexText({ format, name, ...rest }: BackupIndex): string {
+  return `${JSON.stringify({ format, name, ...rest }, undefined, 2)}\n`;
 }

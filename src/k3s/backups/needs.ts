@@ -1,3 +1,4 @@
+import { nearest } from '../../core/nearest.ts';
 import type { MovedVolume } from '../volumes/rules/move.ts';
 import type { Backup } from './folder.ts';
 import type { SavedVolume } from './format.ts';
@@ -26,6 +27,8 @@ export type Need<Volume = TiedVolume> = { readonly volume: Volume } & (
   | { readonly next: 'unreachable'; readonly on?: Machine }
   /** Its data is gone, and no backup has it. */
   | { readonly next: 'lost'; readonly on?: Machine }
+  /** It has other data than at its last backup, which only the user may replace. */
+  | { readonly next: 'begun anew'; readonly on: Machine }
 );
 
 export interface Situation {
@@ -37,6 +40,8 @@ export interface Situation {
   /** Those of `--claim`. */
   readonly claims: readonly string[];
   readonly isExcluded: (claim: string) => boolean;
+  /** The names of those PersistentVolumes. */
+  readonly begunAnew: readonly string[];
 }
 
 /** A claim that was made again has another PersistentVolume, which gets old data only on request. */
@@ -47,7 +52,7 @@ export function copyOf(volume: MovedVolume, backups: readonly Backup[], byClaim:
 
 export function needsOf<Volume extends TiedVolume>(
   volumes: readonly Volume[],
-  { backups, machines, isGone, claims, isExcluded }: Situation,
+  { backups, machines, isGone, claims, isExcluded, begunAnew }: Situation,
 ): readonly Need<Volume>[] {
   return volumes.flatMap((volume): Need<Volume> | [] => {
     const { claim, node, path } = volume;
@@ -62,6 +67,7 @@ export function needsOf<Volume extends TiedVolume>(
     if (copy !== undefined && (isNamed || isLost))
       return { volume, next: 'restore', copy, on, setsAside: content === 'data' };
     if (isLost) return { volume, next: 'lost', on };
+    if (isThere && begunAnew.includes(volume.name)) return { volume, next: 'begun anew', on: own };
     return isThere || on === undefined ? [] : { volume, next: 'bind', on };
   });
 }
@@ -71,4 +77,9 @@ export function volumesOfSnapshot(newest: Backup, backups: readonly Backup[]): r
   const all = backups.flatMap(({ volumes }) => volumes);
   const failed = newest.failed.flatMap((one) => all.find(({ name, claim }) => (claim || name) === one) ?? []);
   return [...newest.volumes, ...failed];
+}
+
+/** For a claim that is not among them. */
+export function similarClaim(claim: string, claims: readonly string[]): string | undefined {
+  return claims.find((one) => one.endsWith(`/${claim}`)) ?? nearest(claim, claims);
 }

@@ -1,10 +1,11 @@
 import { createHash } from 'node:crypto';
-import { existsSync, readdirSync } from 'node:fs';
-import { open, rm, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { existsSync } from 'node:fs';
+import { open, readdir, rm, stat, writeFile } from 'node:fs/promises';
+import { basename, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
+import { TarError } from '../../core/archives/tar.ts';
 import { FleetError } from '../../core/errors.ts';
-import { hasEnded, replaceFile } from '../../core/local-system.ts';
+import { replaceFile } from '../../core/local-system.ts';
 import { makeFolder } from '../../core/make-folder.ts';
 import type { Secret } from '../../core/secrets/secret.ts';
 import { whyFailed } from '../../core/system-failure.ts';
@@ -13,11 +14,13 @@ import { localFile } from '../../engine/transfer/local-file.ts';
 import type { EncryptionKeys } from '../snapshots/age-thread/messages.ts';
 import { throughAge } from '../snapshots/age-thread/through-age.ts';
 import { sealToken } from '../snapshots/sealed-token.ts';
-import type { Backup } from './folder.ts';
-import { type BackupFile, type BackupIndex, backupName, indexName } from './format.ts';
+import { type Backup, wrongSizes } from './folder.ts';
+import { type BackupFile, type BackupIndex, backupName, indexName, indexText } from './format.ts';
 
-/** The group is the ID of the process that writes it. */
-const unfinishedName = /^\.unfinished-(\d+)-\d+$/;
+const unfinished = '.unfinished-';
+
+/** No save is silent for so long: each of its scripts has a deadline. */
+const abandonedAfterMs = 86_400_000;
 
 const flushEveryBytes = 128 * 1024 * 1024;
 
@@ -26,22 +29,33 @@ export class NewFolder {
   readonly path: string;
   readonly #keys: EncryptionKeys;
 
-  /** @param parent the directory of the cluster @throws FleetError FOLDER_UNMAKABLE */
+  /**
+   * @param parent the directory of the cluster
+   * @param cluster its ID
+   * @throws FleetError FOLDER_UNMAKABLE
+   */
   constructor(
     private readonly parent: string,
+    private readonly cluster: string,
+    runId: string,
     keys: EncryptionKeys,
   ) {
     this.#keys = keys;
-    this.path = join(parent, `.unfinished-${process.pid}-${Date.now()}`);
+    this.path = join(parent, `${unfinished}${cluster}-${runId}`);
     makeFolder(this.path, 0o700);
   }
 
-  /** Deletes what killed runs have left. */
+  /**
+   * Deletes what killed runs have left. The caller has the lock of the cluster, so no other save of it runs on any machine. Another cluster
+   * with the same name may be saving here.
+   */
   async removeOthers(): Promise<void> {
-    for (const name of readdirSync(this.parent)) {
-      const pid = unfinishedName.exec(name)?.[1];
-      if (pid !== undefined && hasEnded(Number(pid)))
-        await rm(join(this.parent, name), { recursive: true, force: true });
+    const others = (await readdir(this.parent)).filter((name) => name.startsWith(unfinished));
+    for (const path of others.map((name) => join(this.parent, name))) {
+      const isOwn = basename(path).startsWith(`${unfinished}${this.cluster}-`);
+      if (path !== this.path && (isOwn || (await isAbandoned(path).catch(() => false))))
+        // That of another account stays, and keeps no backup from being saved.
+        await rm(path, { recursive: true, force: true }).catch(() => {});
     }
   }
 
@@ -96,14 +110,15 @@ export class NewFolder {
       const stem = backupName(new Date(content.createdAt));
       let name = stem;
       for (let number = 2; existsSync(join(this.parent, name)); number += 1) name = `${stem}-${number}`;
-      const { format, ...rest } = content;
-      const index = { format, name, ...rest };
-      await writeFile(indexPath, `${JSON.stringify(index, undefined, 2)}\n`, { mode: 0o600, flush: true });
+      const index = { name, ...content };
+      const [lost] = wrongSizes(this.path, index);
+      if (lost !== undefined) throw new Error(`${lost} was changed or deleted meanwhile`);
+      await writeFile(indexPath, indexText(index), { mode: 0o600, flush: true });
       const path = join(this.parent, name);
       await flushFolder(this.path);
       await replaceFile(this.path, path);
       await flushFolder(this.parent);
-      return { ...index, path, isDamaged: false };
+      return { ...index, path, damaged: [] };
     });
   }
 
@@ -117,9 +132,16 @@ export class NewFolder {
     try {
       return await write(path);
     } catch (cause) {
+      if (cause instanceof TarError) throw cause;
       throw new FleetError({ ...fileUnwritable({ path, target: path, reason: whyFailed(cause) }), cause });
     }
   }
+}
+
+async function isAbandoned(folder: string): Promise<boolean> {
+  const paths = [folder, ...(await readdir(folder)).map((name) => join(folder, name))];
+  const times = await Promise.all(paths.map(async (path) => (await stat(path)).mtimeMs));
+  return Date.now() - Math.max(...times) > abandonedAfterMs;
 }
 
 /** Windows and some network file systems cannot flush a directory. */

@@ -1,12 +1,7 @@
-import { join } from 'node:path';
 import { FleetError } from '../../core/errors.ts';
 import { groupBy } from '../../core/grouping.ts';
-import type { Secret } from '../../core/secrets/secret.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import type { HostQueries } from '../operation/query-hosts.ts';
-import { encryptedSnapshotDamaged } from '../snapshots/error-codes.ts';
-import { readLocalSnapshot, unlockSnapshot } from '../snapshots/local-snapshot.ts';
-import type { TokenKeys } from '../snapshots/sealed-token.ts';
 import {
   type Candidate,
   type LeavingVolume,
@@ -17,51 +12,13 @@ import {
 import { refillStopped } from '../volumes/error-codes.ts';
 import { groupsOf } from '../volumes/groups.ts';
 import { candidatesOf } from '../volumes/plan-moves.ts';
-import type { Part, Refill, RefilledVolume } from '../volumes/rules/refill.ts';
+import type { Refill, RefilledVolume } from '../volumes/rules/refill.ts';
 import { noNodeForBackup } from './error-codes.ts';
-import { type Backup, requireIntact } from './folder.ts';
-import { type BackupFile, filesOfVolume } from './format.ts';
-import type { Copy, Need } from './needs.ts';
+import type { Need } from './needs.ts';
+import type { OpenFiles } from './open-files.ts';
 import type { PlacedVolume, Survey } from './survey.ts';
 
-/** Opens the copies that a restore needs, and chooses their nodes. */
-
-/** Checks each file and its key once. */
-export class OpenFiles {
-  readonly #keys = new Map<string, Secret>();
-
-  constructor(private readonly keys: TokenKeys) {}
-
-  /** @throws FleetError BACKUP_DAMAGED, NO_PASSPHRASE or PASSPHRASE_WRONG */
-  async open(backup: Backup, file: BackupFile, claim?: string): Promise<void> {
-    const path = join(backup.path, file.name);
-    if (this.#keys.has(path)) return;
-    await requireIntact(backup, file, claim);
-    const { identityFile, passphrase } = this.keys;
-    const unlocked = await unlockSnapshot({ snapshot: path, identityFile, passphrase });
-    if (unlocked === undefined) throw new FleetError(encryptedSnapshotDamaged({ path }));
-    this.#keys.set(path, unlocked.key);
-  }
-
-  async openAll(needs: readonly Need[]): Promise<void> {
-    for (const need of needs)
-      if (need.next === 'restore')
-        for (const file of filesOfVolume(need.copy.saved))
-          await this.open(need.copy.backup, file, need.volume.claim);
-  }
-
-  contentOf({ backup, saved: { isGnu, archive, secondPass } }: Copy): RefilledVolume['content'] {
-    const part = ({ name, sizeBytes }: BackupFile): Part => {
-      const path = join(backup.path, name);
-      return { sizeBytes, read: () => readLocalSnapshot(path, this.#keys.get(path)) };
-    };
-    return {
-      isGnu,
-      archive: part(archive),
-      secondPass: secondPass && { keep: part(secondPass.keep), changes: part(secondPass.changes) },
-    };
-  }
-}
+/** Chooses the nodes of the volumes that a restore puts back. */
 
 type Placeable = Extract<Need<PlacedVolume>, { readonly next: 'restore' | 'bind' }>;
 

@@ -12,10 +12,9 @@ import type { HostQueries } from '../operation/query-hosts.ts';
 import type { RunOutcome } from '../operation/run.ts';
 import { agentsLeftOut } from '../recovery/error-codes.ts';
 import { type RestoreOutcome, restoreSnapshot } from '../restore/restore.ts';
-import { openToken } from '../snapshots/sealed-token.ts';
 import { blockPath } from '../volumes/refill-step.ts';
-import { requireIntact } from './folder.ts';
 import { formerNodes } from './lost-nodes.ts';
+import type { OpenFiles } from './open-files.ts';
 import { quietly } from './quietly.ts';
 import { joiningHosts, type RestorePlan } from './restore-plan.ts';
 import { apply, limitedTo, querying, type Restoring } from './restoring.ts';
@@ -79,13 +78,15 @@ export async function resetCluster({ loaded, plan, options, context }: Restoring
 }
 
 /** The token that opens an external database. `undefined` if the inventory or a server has it, which may be newer. */
-export async function databaseToken({ loaded, plan, options }: Restoring): Promise<Secret | undefined> {
+export async function databaseToken(
+  { loaded, plan }: Restoring,
+  files: OpenFiles,
+): Promise<Secret | undefined> {
   const { token, isTokenForNew } = settingsOf(plan.server);
   const isOnServer = loaded.cluster().servers.some(({ name }) => plan.newServers?.survivors.includes(name));
   if (!plan.newServers?.hosts.length || isOnServer || (token !== undefined && !isTokenForNew))
     return undefined;
-  await requireIntact(plan.newest, plan.newest.token);
-  return openToken(join(plan.newest.path, plan.newest.token.name), options);
+  return files.token(plan.newest);
 }
 
 /** The kubeconfig stays as it is, because the database may have another cluster. */
@@ -107,7 +108,7 @@ export async function joinMachines(restoring: Restoring): Promise<RunOutcome | u
   const server = plan.server.name;
   const survey =
     plan.survey ??
-    (await querying(loaded, context, (query) => surveyCluster(loaded, query, server, plan.newest.nodes)));
+    (await querying(loaded, context, (query) => surveyCluster(loaded, query, server, plan.all)));
   const { machines } = survey;
   const joining = joiningHosts(machines, survey);
   const present = machines.flatMap(({ host, failed }) => (failed === undefined ? host.name : []));

@@ -1,10 +1,10 @@
 import { FleetError, usageError } from '../../core/errors.ts';
-import { nearest } from '../../core/nearest.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { admit } from '../operation/admit.ts';
 import type { OperationContext } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import type { HostQueries } from '../operation/query-hosts.ts';
+import { readNotes } from '../operation/server-notes.ts';
 import type { ClusterIdentity } from '../planner/cluster-identity.ts';
 import { diagnose } from '../recovery/observe.ts';
 import { presentServers } from '../restore/participants.ts';
@@ -17,15 +17,15 @@ import {
   type ServerStates,
 } from '../snapshots/server-states.ts';
 import { backupRecord, newestBackup } from '../status/last-backup.ts';
+import { exclusionOf } from '../volumes/begun-anew.ts';
 import { awaitVolumes } from './await-pods.ts';
 import { backupsOfCluster, type Chosen, chooseBackups } from './choose-backups.ts';
 import { claimNotInBackup, claimWithoutVolume, snapshotNotInBackup } from './error-codes.ts';
 import type { Backup } from './folder.ts';
 import { deadAmong, declaredNodes, formerNodes } from './lost-nodes.ts';
-import { type Need, needsOf, type Situation, volumesOfSnapshot } from './needs.ts';
+import { type Need, needsOf, type Situation, similarClaim, volumesOfSnapshot } from './needs.ts';
 import type { Outline } from './outline.ts';
 import {
-  exclusionOf,
   folderNameOf,
   type Machine,
   type PlacedVolume,
@@ -120,7 +120,7 @@ export async function planRestore(
   requireCopies(claims, chosen.all);
   const server = readyServer(states.servers).host;
   await awaitVolumes(query, server.name, claims, context);
-  const survey = await surveyCluster(loaded, query, server.name, chosen.newest.nodes);
+  const survey = await surveyCluster(loaded, query, server.name, chosen.all);
   const { machines, nodes } = survey;
   const unbound = claims.find((claim) => !survey.volumes.some((volume) => volume.claim === claim));
   if (unbound !== undefined && binding === undefined)
@@ -169,13 +169,7 @@ async function isUnrecorded(
   { cluster }: Backup,
   id: string | undefined,
 ): Promise<boolean> {
-  if (cluster.id !== id) return false;
-  const records = await Promise.all(
-    loaded
-      .cluster()
-      .servers.map(async ({ name }) => (await query.host(name, [backupRecord])).of(backupRecord)),
-  );
-  return newestBackup(records, id) === undefined;
+  return cluster.id === id && newestBackup(await readNotes(loaded, query, backupRecord), id) === undefined;
 }
 
 /** @throws FleetError that names `recover` or another command, if no API answers although a server has the data */
@@ -207,8 +201,7 @@ function requireCopies(
   const saved = backups.flatMap(({ volumes }) => volumes.map(({ claim }) => claim)).filter(Boolean);
   const claim = claims.find((one) => !saved.includes(one));
   if (claim === undefined) return;
-  const similar = saved.find((one) => one.endsWith(`/${claim}`)) ?? nearest(claim, saved);
-  throw usageError(claimNotInBackup({ claim, similar }));
+  throw usageError(claimNotInBackup({ claim, similar: similarClaim(claim, saved) }));
 }
 
 /** The reachable machines that are empty, or whose Node is gone. */
@@ -221,14 +214,15 @@ export function joiningHosts(machines: readonly Machine[], survey?: Survey): rea
 
 export function needsNow(
   loaded: LoadedCluster,
-  { volumes, machines, nodes }: Survey,
+  { volumes, machines, nodes, judged }: Survey,
   backups: readonly Backup[],
   claims: readonly string[],
   lostNodes: readonly string[],
 ): readonly Need<PlacedVolume>[] {
   const isGone = (node: string): boolean =>
     lostNodes.includes(node) || !nodes.some(({ name }) => name === node);
-  return needsOf(volumes, situationOf(loaded, backups, machines, claims, isGone));
+  const begunAnew = judged.flatMap(({ name, hasBegunAnew }) => (hasBegunAnew ? name : []));
+  return needsOf(volumes, { ...situationOf(loaded, backups, machines, claims, isGone), begunAnew });
 }
 
 function situationOf(
@@ -238,5 +232,5 @@ function situationOf(
   claims: readonly string[],
   isGone: Situation['isGone'],
 ): Situation {
-  return { backups, machines, claims, isGone, isExcluded: exclusionOf(loaded) };
+  return { backups, machines, claims, isGone, isExcluded: exclusionOf(loaded), begunAnew: [] };
 }

@@ -11,12 +11,17 @@ import { queryServers, readyServer } from '../snapshots/server-states.ts';
 import { healthOf } from '../status/health.ts';
 import { ClusterObserver, type ObservedCluster } from '../status/observe-cluster.ts';
 import { untilHealthy } from '../status/wait.ts';
+import { judgeDirectories } from '../volumes/begun-anew.ts';
+import { volumesBegunAnew } from '../volumes/error-codes.ts';
 import { existingPaths } from '../volumes/facts/directories.ts';
 import { asidePath, type Refill } from '../volumes/rules/refill.ts';
+import { idOf } from '../volumes/rules/saved-directory.ts';
 import { awaitPods } from './await-pods.ts';
 import { restoredNotRunning, volumesKept, volumesWithoutCopy } from './error-codes.ts';
 import type { Need } from './needs.ts';
-import { type OpenFiles, planRefills } from './refills.ts';
+import type { OpenFiles } from './open-files.ts';
+import { directoriesIn, recordDirectories } from './record.ts';
+import { planRefills } from './refills.ts';
 import { needsNow } from './restore-plan.ts';
 
 import { apply, limitedTo, querying, type Restoring } from './restoring.ts';
@@ -45,9 +50,9 @@ export async function restoreVolumes(
     ? plan.server
     : readyServer((await queryServers(loaded, context)).servers).host;
   const { survey, needs, refills, errors } = await querying(loaded, context, async (query) => {
-    const survey = known ?? (await surveyCluster(loaded, query, server, plan.newest.nodes));
+    const survey = known ?? (await surveyCluster(loaded, query, server, plan.all));
     const needs = needsNow(loaded, survey, plan.all, options.claims ?? [], []);
-    await files.openAll(needs);
+    for (const need of needs) if (need.next === 'restore') await files.openVolume(need.copy);
     const placing = { survey, files, stamp: stampOf(new Date()), claims: options.claims ?? [] };
     return { survey, needs, ...(await planRefills(loaded, query, needs, placing)) };
   });
@@ -66,12 +71,35 @@ export async function restoreVolumes(
       if (setAside !== undefined)
         note(context, `The previous content of ${claim} is kept until you delete it: ${host}: ${setAside}`);
     if (!succeeded(outcome)) return { ...outcome, volumes };
+    await recordRestored(restoring, query, refills, needs);
     const restored = volumes.map(({ claim }) => claim);
     const missing = needs.map(({ volume }) => volume.claim).filter((claim) => !restored.includes(claim));
     const late = await awaitWorkloads(restoring, query, { server, survey, restored, missing });
     FleetErrors.throwIfAny([...errorsOf(needs), ...errors, ...late]);
     return { ...outcome, volumes };
   });
+}
+
+/** A restored volume has a new directory, which must not count as begun anew. New servers also learn of the other volumes. */
+async function recordRestored(
+  { loaded, plan, context }: Restoring,
+  query: HostQueries,
+  refills: readonly Refill[],
+  needs: readonly Need[],
+): Promise<void> {
+  if (refills.length === 0 && !plan.lacksRecord) return;
+  const hosted = refills.flatMap(({ to, volumes }) =>
+    volumes.map((volume) => ({ ...volume, host: to.host })),
+  );
+  const found = await judgeDirectories(loaded, query.reader(hosted), hosted, { saved: {}, pinned: [] });
+  const restored = found.flatMap(({ name, directory }) => {
+    const need = needs.find(({ volume }) => volume.name === name);
+    if (need?.next !== 'restore') return [];
+    const { origin = idOf(directory), writtenAtS = [] } = need.copy.saved.directory ?? {};
+    return [[name, { inode: directory.inode, bornS: directory.bornS, origin, writtenAtS }] as const];
+  });
+  const [known, renewed] = [directoriesIn(plan.all), Object.fromEntries(restored)];
+  await recordDirectories(loaded, query, (present) => ({ ...known, ...present, ...renewed }), context);
 }
 
 async function restoredVolumes(
@@ -88,6 +116,9 @@ async function restoredVolumes(
 
 export function errorsOf(needs: readonly Need[]): readonly FleetError[] {
   const lost = needs.filter(({ next }) => next === 'lost');
+  const anew = needs.flatMap((need) =>
+    need.next === 'begun anew' ? { ...need.volume, host: need.on.host.name } : [],
+  );
   const kept = groupBy(
     needs.filter(({ next }) => next === 'unreachable'),
     ({ volume }) => volume.node,
@@ -102,6 +133,7 @@ export function errorsOf(needs: readonly Need[]): readonly FleetError[] {
       };
       return new FleetError({ ...volumesKept(details), host: on?.host.name });
     }),
+    ...(anew.length === 0 ? [] : [new FleetError(volumesBegunAnew({ volumes: anew }))]),
     ...(lost.length === 0
       ? []
       : [new FleetError(volumesWithoutCopy({ volumes: lost.map(({ volume }) => volume) }))]),

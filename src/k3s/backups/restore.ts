@@ -6,11 +6,11 @@ import type { HostQueries } from '../operation/query-hosts.ts';
 import { type RunOutcome, succeeded } from '../operation/run.ts';
 import type { RestoreOutcome } from '../restore/restore.ts';
 import { openToken } from '../snapshots/sealed-token.ts';
-import { recordBackup } from '../status/last-backup.ts';
 import { doubtsAbout } from './doubts.ts';
-import { requireIntact } from './folder.ts';
+import { OpenFiles } from './open-files.ts';
 import { confirmOutline, linesOfOutline } from './outline.ts';
-import { OpenFiles, planRefills } from './refills.ts';
+import { recordBackup } from './record.ts';
+import { planRefills } from './refills.ts';
 import {
   blockHostPaths,
   databaseToken,
@@ -46,12 +46,12 @@ export async function restoreBackup(
   const files = new OpenFiles(options);
   const plan = await querying(given, context, async (query) => {
     const draft = await planRestore(given, query, options, context);
-    await openFiles(draft, files);
+    await openFiles(draft, files, options);
     for (const warning of await doubtsAbout(draft, query, options)) warn(context, warning);
     return withTargets(given, query, draft, files, options);
   });
   const planned = { loaded: given, plan, options, context };
-  const tokenOfDatabase = await databaseToken(planned);
+  const tokenOfDatabase = await databaseToken(planned, files);
   const approval = await approve(planned);
   if (options.dryRun || !succeeded(approval)) return approval;
 
@@ -84,12 +84,17 @@ export async function restoreBackup(
   };
 }
 
-async function openFiles({ snapshotOf, needs }: RestorePlan, files: OpenFiles): Promise<void> {
-  if (snapshotOf?.snapshot !== undefined) {
-    await requireIntact(snapshotOf, snapshotOf.token);
-    await files.open(snapshotOf, snapshotOf.snapshot);
-  }
-  await files.openAll(needs);
+/** A restore reads each volume to its end before it replaces anything, and a dry run does that here. */
+async function openFiles(
+  { newest, snapshotOf, needs }: RestorePlan,
+  files: OpenFiles,
+  { dryRun, requiresKey }: BackupRestoreOptions,
+): Promise<void> {
+  if (snapshotOf !== undefined) await files.checkSnapshot(snapshotOf);
+  // A wrong key must show before the day on which it is needed.
+  else await files.checkKey(newest, requiresKey);
+  for (const need of needs)
+    if (need.next === 'restore') await (dryRun ? files.checkVolume(need.copy) : files.openVolume(need.copy));
 }
 
 /** Unless machines join first, the plan can name each volume's node, and those that no node can take. */
@@ -116,7 +121,8 @@ async function withTargets(
 /** @throws FleetErrors for the volumes that the restore cannot bring back, unless it has other work */
 async function approve({ loaded, plan, options, context }: Restoring): Promise<RunOutcome> {
   const [outline, errors] = [linesOfOutline(plan), [...errorsOf(plan.needs), ...(plan.obstacles ?? [])]];
-  if (outline.length + errors.length === 0) note(context, 'Nothing to restore: no volume has lost its data.');
+  if (outline.length + errors.length === 0)
+    note(context, 'Nothing to restore: no volume has lost its data. To test the backup: fleet backup verify');
   if (outline.length > 0 && !options.dryRun) warnAll(context, errors);
   const outcome: RunOutcome =
     outline.length === 0

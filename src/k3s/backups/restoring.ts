@@ -9,7 +9,10 @@ import { applyRun, type RunOutcome } from '../operation/run.ts';
 import type { TokenKeys } from '../snapshots/sealed-token.ts';
 import type { RestorePlan, RestoreRequest } from './restore-plan.ts';
 
-export interface BackupRestoreOptions extends PlaybookOptions, TokenKeys, RestoreRequest {}
+export interface BackupRestoreOptions extends PlaybookOptions, TokenKeys, RestoreRequest {
+  /** The user has named a key, so a backup that it cannot open is an error, even if no file is needed. */
+  readonly requiresKey: boolean;
+}
 
 /** What the stages of a restore share. */
 export interface Restoring {

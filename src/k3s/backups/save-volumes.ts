@@ -1,28 +1,32 @@
 import pLimit from 'p-limit';
 import { formatDuration } from '../../core/duration-text.ts';
-import { FleetError } from '../../core/errors.ts';
+import { FleetError, usageError } from '../../core/errors.ts';
 import { groupBy } from '../../core/grouping.ts';
 import { formatBytes, nameList } from '../../core/wording.ts';
 import { note, type OperationContext, warn } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import type { HostQueries } from '../operation/query-hosts.ts';
-import { type Claims, volumeDataMissing } from '../volumes/error-codes.ts';
+import { exclusionOf } from '../volumes/begun-anew.ts';
+import { type Claims, volumeDataMissing, volumesBegunAnew } from '../volumes/error-codes.ts';
 import { pinnedVolumes } from '../volumes/facts/pinned-volumes.ts';
 import { groupsOf } from '../volumes/groups.ts';
 import { claimsText } from '../volumes/rules/move.ts';
+import { removeWorkFolders, workFolders } from '../volumes/work-folders.ts';
 import { type Copied, copyVolumes } from './copy-volumes.ts';
-import { copyIsPlain, hostLeftOut, nodeNotReached, storageLeftOut, volumesNotSaved } from './error-codes.ts';
-import { probedPods } from './facts.ts';
-import { type BackupIndex, bytesOf, filesOfVolume, type SavedVolume } from './format.ts';
-import type { NewFolder } from './new-folder.ts';
 import {
-  askApi,
-  exclusionOf,
-  type Machine,
-  type PlacedVolume,
-  type Survey,
-  surveyCluster,
-} from './survey.ts';
+  claimNotInCluster,
+  copyIsPlain,
+  hostLeftOut,
+  nodeNotReached,
+  storageLeftOut,
+  volumesNotSaved,
+} from './error-codes.ts';
+import { probedPods } from './facts.ts';
+import { type BackupIndex, bytesOf, filesOfVolume, labelOf, type SavedVolume } from './format.ts';
+import { similarClaim } from './needs.ts';
+import type { NewFolder } from './new-folder.ts';
+import { askApi, type Machine, type PlacedVolume, type Survey } from './survey.ts';
+import type { Turn } from './turn.ts';
 
 /** Which volumes a backup has, and what it says about the others. */
 
@@ -38,8 +42,18 @@ interface Failure {
   readonly error: FleetError;
 }
 
-function select(loaded: LoadedCluster, survey: Survey, context: OperationContext): Selection {
-  const { machines, volumes, claims } = survey;
+/** @param accepted the claims of `--claim` @throws FleetError CLAIM_UNKNOWN */
+function select(
+  loaded: LoadedCluster,
+  survey: Survey,
+  accepted: readonly string[],
+  context: OperationContext,
+): Selection {
+  const { machines, volumes, claims, judged } = survey;
+  const labels = volumes.map(labelOf);
+  const unknown = accepted.find((claim) => !labels.includes(claim));
+  if (unknown !== undefined)
+    throw usageError(claimNotInCluster({ claim: unknown, similar: similarClaim(unknown, labels) }));
   const isExcluded = exclusionOf(loaded);
   const others = claims.filter((one) => one.volume && !volumes.some(({ name }) => name === one.volume));
   const unbound = others.filter(({ claim, isLost }) => isLost && !isExcluded(claim));
@@ -79,7 +93,17 @@ function select(loaded: LoadedCluster, survey: Survey, context: OperationContext
         error: new FleetError({ ...volumeDataMissing({ volumes: lost }), host }),
       });
     }
-    const present = onNode.filter((volume) => !missing.includes(volume));
+    const anew = judged.filter(
+      (one) => one.host === host && one.hasBegunAnew && !accepted.includes(labelOf(one)),
+    );
+    if (anew.length > 0)
+      failures.push({
+        volumes: anew,
+        error: new FleetError({ ...volumesBegunAnew({ volumes: anew }), host }),
+      });
+    const present = onNode.filter(
+      (volume) => ![...missing, ...anew].some(({ name }) => name === volume.name),
+    );
     groups.push(...groupsOf(present, survey.scheduling).map(({ volumes }) => ({ machine, volumes })));
   }
   return { groups, failures, leftOut };
@@ -89,9 +113,10 @@ function select(loaded: LoadedCluster, survey: Survey, context: OperationContext
 export function previewVolumes(
   loaded: LoadedCluster,
   survey: Survey,
+  accepted: readonly string[],
   context: OperationContext,
 ): readonly FleetError[] {
-  const { groups, failures } = select(loaded, survey, context);
+  const { groups, failures } = select(loaded, survey, accepted, context);
   for (const { machine, volumes } of groups)
     note(context, `${machine.host.name}: would save ${claimsText(volumes)}`);
   return failures.map(({ error }) => error);
@@ -104,6 +129,10 @@ interface Saving {
   readonly folder: NewFolder;
   /** Its key takes 256 MB for each file that is begun. */
   readonly hasPassphrase: boolean;
+  /** The claims of `--claim`. */
+  readonly accepted: readonly string[];
+  readonly survey: Survey;
+  readonly turn: Pick<Turn, 'despiteRuns'>;
 }
 
 interface SavedVolumes extends Pick<BackupIndex, 'nodes' | 'volumes' | 'failed' | 'leftOut'> {
@@ -118,15 +147,15 @@ const nodesAtOnce = 2;
 /** A volume that fails does not keep the others from being saved. @throws FleetError FILE_UNWRITABLE */
 export async function saveVolumes(
   loaded: LoadedCluster,
-  { server, hasPassphrase, ...saving }: Saving,
+  { server, hasPassphrase, accepted, survey, turn, ...saving }: Saving,
   context: OperationContext,
 ): Promise<SavedVolumes> {
   const { query } = saving;
-  const survey = await surveyCluster(loaded, query, server);
-  const { groups, leftOut, failures: known } = select(loaded, survey, context);
+  const { groups, leftOut, failures: known } = select(loaded, survey, accepted, context);
+  await Promise.all(survey.machines.map((machine) => removeLeftovers(loaded, query, machine, survey)));
   const saved: SavedVolume[] = [];
   const failures = [...known];
-  const listPods = () => askApi(query, server, probedPods);
+  const listPods = () => turn.despiteRuns(() => askApi(query, server, probedPods));
   const stop = new AbortController();
   const saveAll = async (onNode: Selection['groups']): Promise<void> => {
     for (const { machine, volumes } of onNode) {
@@ -134,19 +163,20 @@ export async function saveVolumes(
       const { host, node: nodeName } = machine;
       note(context, `${host.name}: saving ${claimsText(volumes)}`);
       try {
-        const copied = await copyVolumes({
-          ...saving,
-          node: nodeViewOf(loaded, host),
-          nodeName,
-          volumes,
-          listPods,
-        });
+        const [node, { judged }] = [nodeViewOf(loaded, host), survey];
+        const copied = await turn.despiteRuns(() =>
+          copyVolumes({ ...saving, node, nodeName, volumes, judged, listPods }),
+        );
         saved.push(...copied.volumes);
         note(context, `${host.name}: ${savedText(copied)}`);
         if (copied.volumes.some(({ isGnu }) => !isGnu))
           warn(context, copyIsPlain({ host: host.name, volumes }));
       } catch (cause) {
-        if (!(cause instanceof FleetError) || cause.code === 'FILE_UNWRITABLE') {
+        if (
+          !(cause instanceof FleetError) ||
+          cause.code === 'FILE_UNWRITABLE' ||
+          cause.code === 'LOCK_LOST'
+        ) {
           stop.abort();
           throw cause;
         }
@@ -164,7 +194,7 @@ export async function saveVolumes(
   return {
     nodes: survey.machines.map(({ host, node }) => ({ host: host.name, node })),
     volumes: saved.sort((one, other) => one.claim.localeCompare(other.claim)),
-    failed: failures.flatMap(({ volumes }) => volumes.map(({ name, claim }) => claim || name)),
+    failed: failures.flatMap(({ volumes }) => volumes.map(labelOf)),
     leftOut: [...leftOut],
     errors: failures.map(({ error }) => error),
     existing: new Set([
@@ -172,6 +202,24 @@ export async function saveVolumes(
       ...survey.volumes.map(({ name }) => name),
     ]),
   };
+}
+
+/** What is left stays for the next save or `fleet repair`. */
+async function removeLeftovers(
+  loaded: LoadedCluster,
+  query: HostQueries,
+  { host, failed }: Machine,
+  { pinned }: Survey,
+): Promise<void> {
+  if (failed !== undefined) return;
+  const node = nodeViewOf(loaded, host);
+  const fact = workFolders(node, pinned);
+  const folders = (await query.host(host.name, [fact])).of(fact) ?? [];
+  if (folders.length === 0) return;
+  await query
+    .session(host.name)
+    .runBeside(removeWorkFolders(node, folders), { deadlineMs: 600_000 })
+    .catch(() => {});
 }
 
 function notSaved(volumes: Claims, cause: FleetError): FleetError {

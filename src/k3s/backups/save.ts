@@ -1,12 +1,12 @@
-import { basename, join, resolve } from 'node:path';
+import { basename, resolve } from 'node:path';
 import { asFleetErrors, FleetError, FleetErrors } from '../../core/errors.ts';
-import { count, nameList } from '../../core/wording.ts';
 import { admit } from '../operation/admit.ts';
-import { note, type OperationContext, warn } from '../operation/context.ts';
+import { note, type OperationContext, unlessAborted, warn } from '../operation/context.ts';
 import { type LoadedCluster, refuseLimit } from '../operation/loaded-cluster.ts';
 import type { PlaybookOptions } from '../operation/playbook-run.ts';
 import { withHostQueries } from '../operation/query-hosts.ts';
 import type { RunOutcome } from '../operation/run.ts';
+import type { EncryptionKeys } from '../snapshots/age-thread/messages.ts';
 import { deleteSnapshot } from '../snapshots/delete.ts';
 import { downloadSnapshot } from '../snapshots/download.ts';
 import { noApiReady, snapshotDamaged, snapshotNotListed } from '../snapshots/error-codes.ts';
@@ -21,21 +21,28 @@ import {
   type ServerState,
   type ServerStates,
 } from '../snapshots/server-states.ts';
-import { recordBackup } from '../status/last-backup.ts';
+import { exclusionOf } from '../volumes/begun-anew.ts';
 import { backupIncomplete, databaseLeftOut, noKeyForBackup, snapshotLeft } from './error-codes.ts';
-import { type Backup, findBackups } from './folder.ts';
+import { expire, planExpiry } from './expire.ts';
+import type { Backup } from './folder.ts';
 import { type BackupIndex, backupFormat } from './format.ts';
 import { NewFolder } from './new-folder.ts';
 import { quietly } from './quietly.ts';
-import { deleteBackup, isAsWritten, retentionOf } from './retention.ts';
+import { type Directories, directoriesIn, recordBackup, recordDirectories } from './record.ts';
 import { previewVolumes, saveVolumes } from './save-volumes.ts';
 import { folderNameOf, surveyCluster } from './survey.ts';
+import { requireTarget } from './targets.ts';
+import { inTurn, type Turn } from './turn.ts';
 
 export interface SaveOptions extends PlaybookOptions, TokenKeys {
   /** It gets a directory for each cluster. */
   readonly directory: string;
-  /** How many complete backups stay. Default: all. */
+  /** How many backups stay whole. Default: all. */
   readonly keep?: number;
+  /** `namespace/name` of the claims to save although they have begun anew. */
+  readonly claims?: readonly string[];
+  /** Begins anew in a directory whose backups are gone. */
+  readonly init?: boolean;
 }
 
 export interface SaveOutcome extends RunOutcome {
@@ -57,6 +64,37 @@ export async function saveBackup(
 ): Promise<SaveOutcome> {
   refuseLimit(loaded, { operation: 'backup' });
   const keys = await sealFrom(options, noKeyForBackup());
+  if (options.dryRun) return preview(loaded, options, context);
+  let begun: Begun | undefined;
+  try {
+    return await inTurn(loaded, context, async (turn) => {
+      begun = await turn.despiteRuns(() => begin(loaded, { options, keys, turn }, context));
+      const saving = { ...begun, options, keys, turn };
+      return unlessAborted(context.signal, () => finish(loaded, saving, context));
+    });
+  } finally {
+    // After the connections have ended, so that nothing writes to it.
+    await begun?.folder.discard();
+  }
+}
+
+interface Source {
+  readonly states: ServerStates;
+  /** Its API answers. */
+  readonly server: ServerState;
+  readonly cluster: BackupIndex['cluster'];
+  /** The directory of the cluster's backups. */
+  readonly parent: string;
+  /** Those of the cluster in it, newest first. */
+  readonly earlier: readonly Backup[];
+}
+
+/** Changes nothing. @throws FleetError if the cluster cannot be saved now, or not there */
+async function sourceOf(
+  loaded: LoadedCluster,
+  options: SaveOptions,
+  context: OperationContext,
+): Promise<Source> {
   const states = await queryServers(loaded, context);
   admit('save', states.identity, options.dryRun || hasExternalDatastore(states) ? context : undefined);
   const server = readyServer(states.servers);
@@ -64,47 +102,97 @@ export async function saveBackup(
   if (id === undefined) throw new FleetError(noApiReady({ reason: 'it has not named its cluster' }));
   const cluster = { name: folderNameOf(loaded), id, generation };
   const parent = resolve(options.directory, cluster.name);
+  const reachable = states.servers.flatMap(({ host, failed }) => (failed === undefined ? host : []));
+  const target = { cluster: id, directory: parent, init: options.init === true };
+  const earlier = await requireTarget(loaded, reachable, target, context);
   if (hasExternalDatastore(states)) warn(context, databaseLeftOut());
-  if (options.dryRun)
-    return withHostQueries(loaded, context, { asRoot: true }, async (query) => {
-      const errors = previewVolumes(loaded, await surveyCluster(loaded, query, server.host.name), context);
-      note(context, `The backup would be written to ${parent}.`);
-      FleetErrors.throwIfAny(errors);
-      return { status: 'would-change', errors: [], plan: [] };
-    });
+  return { states, server, cluster, parent, earlier };
+}
 
-  const folder = new NewFolder(parent, keys);
+async function preview(
+  loaded: LoadedCluster,
+  options: SaveOptions,
+  context: OperationContext,
+): Promise<SaveOutcome> {
+  const { server, parent, earlier } = await sourceOf(loaded, options, context);
+  const survey = await withHostQueries(loaded, context, { asRoot: true }, (query) =>
+    surveyCluster(loaded, query, server.host.name, earlier),
+  );
+  const errors = previewVolumes(loaded, survey, options.claims ?? [], context);
+  note(context, `The backup would be written to ${parent}.`);
+  FleetErrors.throwIfAny(errors);
+  return { status: 'would-change', errors: [], plan: [] };
+}
+
+interface Saving {
+  readonly options: SaveOptions;
+  readonly keys: EncryptionKeys;
+  readonly turn: Turn;
+}
+
+interface Begun extends Source {
+  readonly folder: NewFolder;
+  readonly data: ClusterData & Pick<BackupIndex, 'createdAt'>;
+}
+
+/** Saves the snapshot and its token. Leaves nothing if it fails. */
+async function begin(
+  loaded: LoadedCluster,
+  { options, keys, turn }: Saving,
+  context: OperationContext,
+): Promise<Begun> {
+  const source = await sourceOf(loaded, options, context);
+  const { states, server, cluster, parent } = source;
+  // No server may have answered before.
+  await turn.take();
+  const folder = new NewFolder(parent, cluster.id, turn.runId, keys);
   try {
     await folder.removeOthers();
     const createdAt = new Date().toISOString();
     const data = hasExternalDatastore(states)
       ? await fetchToken(server, folder)
       : await fetchSnapshot(loaded, states, folder, options, context);
-    const { backup, errors, existing } = await withHostQueries(
-      loaded,
-      context,
-      { asRoot: true },
-      async (query) => {
-        // After the snapshot, so that none of its volumes is missed.
-        const saving = {
-          query,
-          server: server.host.name,
-          folder,
-          hasPassphrase: keys.passphrase !== undefined,
-        };
-        const { errors, existing, ...content } = await saveVolumes(loaded, saving, context);
-        context.signal.throwIfAborted();
-        const backup = await folder.finish({ format: backupFormat, createdAt, cluster, ...data, ...content });
-        if (errors.length === 0) await recordBackup(loaded, query, backup, context);
-        return { backup, errors, existing };
-      },
-    );
-    if (errors.length > 0) FleetErrors.throwIfAny([...errors, new FleetError(backupIncomplete(backup))]);
-    if (options.keep !== undefined) await deleteOlder(backup, options.keep, existing, context);
-    return { status: 'changed', errors: [], plan: [], backup };
-  } finally {
+    return { ...source, folder, data: { createdAt, ...data } };
+  } catch (error) {
     await folder.discard();
+    throw error;
   }
+}
+
+/** Saves the volumes after the snapshot, so that none of its volumes is missed. Older backups go only when this one is on the disk. */
+async function finish(
+  loaded: LoadedCluster,
+  { options, keys, turn, cluster, parent, earlier, folder, data, ...begun }: Saving & Begun,
+  context: OperationContext,
+): Promise<SaveOutcome> {
+  const [{ query }, server] = [turn, begun.server.host.name];
+  // The snapshot has taken its time.
+  query.refresh();
+  const survey = await turn.despiteRuns(() => surveyCluster(loaded, query, server, earlier));
+  const hasPassphrase = keys.passphrase !== undefined;
+  const saving = { query, server, survey, turn, folder, hasPassphrase, accepted: options.claims ?? [] };
+  const { errors, existing, ...content } = await saveVolumes(loaded, saving, context);
+  const index = { format: backupFormat, cluster, ...data, ...content };
+  const { keep } = options;
+  const isExcluded = exclusionOf(loaded);
+  const retention =
+    keep === undefined ? undefined : await planExpiry(parent, index, { keep, existing, isExcluded }, context);
+  await turn.confirm();
+  context.signal.throwIfAborted();
+  const backup = await folder.finish({ ...index, holds: retention?.holds });
+  const wanted = survey.volumes.flatMap(({ name, claim }) => (isExcluded(claim) ? [] : name));
+  const update = (present: Directories): Directories => {
+    const all = Object.entries({ ...directoriesIn(earlier), ...present, ...directoriesIn([backup]) });
+    return Object.fromEntries(all.filter(([name]) => wanted.includes(name)));
+  };
+  await Promise.all([
+    recordBackup(loaded, query, backup, context),
+    recordDirectories(loaded, query, update, context),
+  ]);
+  const undeleted = retention === undefined ? [] : await expire(retention, context);
+  const incomplete = errors.length === 0 ? [] : [new FleetError(backupIncomplete(backup))];
+  FleetErrors.throwIfAny([...undeleted, ...errors, ...incomplete]);
+  return { status: 'changed', errors: [], plan: [], backup };
 }
 
 type ClusterData = Pick<BackupIndex, 'snapshot' | 'token'>;
@@ -154,25 +242,4 @@ async function removeSnapshot(loaded: LoadedCluster, name: string, context: Oper
     asFleetErrors,
   );
   if (error !== undefined) warn(context, snapshotLeft({ name, reason: error.message }));
-}
-
-/** Another cluster may have had the same name. Its backups stay. */
-async function deleteOlder(
-  newest: Backup,
-  keep: number,
-  existing: ReadonlySet<string>,
-  context: OperationContext,
-): Promise<void> {
-  const others = findBackups(join(newest.path, '..')).backups.filter(
-    (one) => one.cluster.id === newest.cluster.id && one.name !== newest.name && isAsWritten(one),
-  );
-  // First, whatever the clock has said.
-  const { expired, held } = retentionOf([newest, ...others], keep, existing);
-  for (const backup of expired) await deleteBackup(backup);
-  if (expired.length > 0) note(context, `Deleted ${count(expired.length, 'older backup')}.`);
-  for (const { backup, claims } of held)
-    note(
-      context,
-      `Kept ${backup.path}: it has the last copy of ${nameList(claims)}, or the last from before a change of its node or volume.`,
-    );
 }

@@ -1,5 +1,4 @@
 import { FleetError } from '../../core/errors.ts';
-import { globMatcher } from '../../core/glob.ts';
 import { ifReadable } from '../../core/or-else.ts';
 import type { ApiFact } from '../../engine/fact.ts';
 import type { Host } from '../../engine/fleet.ts';
@@ -13,7 +12,9 @@ import { isNodeOf } from '../node/cluster-nodes.ts';
 import { observedNodeName } from '../node-view/node.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import { type HostQueries, queryEach } from '../operation/query-hosts.ts';
+import { readNotes } from '../operation/server-notes.ts';
 import { noApiReady } from '../snapshots/error-codes.ts';
+import { type JudgedVolume, judgeDirectories } from '../volumes/begun-anew.ts';
 import type { Unavailable } from '../volumes/claim-pods.ts';
 import { type Scheduling, scheduling } from '../volumes/claim-users.ts';
 import {
@@ -23,9 +24,11 @@ import {
   pinnedVolumes,
   provisionedAmong,
 } from '../volumes/facts/pinned-volumes.ts';
+import { newestDirectories, savedDirectories } from '../volumes/facts/saved-directories.ts';
 import { affinityOf, selectedNodeOf } from '../volumes/facts/volume-manifest.ts';
 import { allClaims, type Claim, type Content, contentsOf } from './facts.ts';
 import type { BackupIndex } from './format.ts';
+import { directoriesIn } from './record.ts';
 
 /** Where the volumes of a cluster are now. A backup and a restore both begin with it. */
 
@@ -54,6 +57,8 @@ export interface Survey {
   readonly pinned: readonly PinnedVolume[];
   readonly claims: readonly Claim[];
   readonly scheduling: Scheduling;
+  /** The volumes that have a directory on a reachable machine. */
+  readonly judged: readonly JudgedVolume[];
 }
 
 /** @throws FleetError NO_SERVER_ANSWERS */
@@ -70,18 +75,22 @@ export async function askApi<Value extends object>(
   return value;
 }
 
-/** @throws FleetError NO_SERVER_ANSWERS */
+/**
+ * @param backups of the cluster, newest first. They know what new servers do not
+ * @throws FleetError NO_SERVER_ANSWERS
+ */
 export async function surveyCluster(
   loaded: LoadedCluster,
   query: HostQueries,
   server: string,
-  earlier: BackupIndex['nodes'] = [],
+  backups: readonly BackupIndex[],
 ): Promise<Survey> {
-  const [{ nodes }, pinned, claims, users] = await Promise.all([
+  const [{ nodes }, pinned, claims, users, notes] = await Promise.all([
     askApi<{ readonly nodes: readonly K3sNode[] }>(query, server, k3sNodes),
     askApi(query, server, pinnedVolumes),
     askApi(query, server, allClaims),
     askApi(query, server, scheduling),
+    readNotes(loaded, query, savedDirectories),
   ]);
   const volumes = pinned.flatMap((one) =>
     provisionedAmong([one]).flatMap((volume) => {
@@ -95,8 +104,14 @@ export async function surveyCluster(
     }),
   );
   const paths = volumes.map(({ path }) => path);
-  const machines = await surveyMachines(loaded, query, paths, nodes, earlier);
-  return { machines, nodes, volumes, pinned, claims, scheduling: users };
+  const machines = await surveyMachines(loaded, query, paths, nodes, backups[0]?.nodes ?? []);
+  const reachable = machines.filter(({ failed }) => failed === undefined);
+  const hosted = volumes.flatMap((volume) =>
+    reachable.flatMap(({ host, node }) => (node === volume.node ? { ...volume, host: host.name } : [])),
+  );
+  const saved = { ...directoriesIn(backups), ...newestDirectories(notes).volumes };
+  const judged = await judgeDirectories(loaded, query.reader(hosted), hosted, { saved, pinned });
+  return { machines, nodes, volumes, pinned, claims, scheduling: users, judged };
 }
 
 /** @param earlier tells the Node of an unreachable host, unless the cluster no longer has it */
@@ -133,10 +148,4 @@ export async function surveyMachines(
 export function folderNameOf({ fleet, cluster }: LoadedCluster): string {
   const { clusterContext } = settingsOf(firstNodeOf(cluster()));
   return nameInFiles(fleet, cluster(), clusterContext).replace(/^\./, '_');
-}
-
-/** Whether `backup_exclude` has a claim. */
-export function exclusionOf({ cluster }: LoadedCluster): (claim: string) => boolean {
-  const matchers = settingsOf(firstNodeOf(cluster())).backupExclude.map(globMatcher);
-  return (claim) => matchers.some((matches) => matches(claim));
 }

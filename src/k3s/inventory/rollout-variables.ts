@@ -80,7 +80,7 @@ export const rolloutVariables = {
     scope: 'node',
     minimum: 1,
     description:
-      '`fleet status` fails if the last complete backup is older than this, such as `26h`, or if there is none. The value of the first server holds for the cluster.',
+      '`fleet status` fails if the last complete backup is older than this, such as `26h`, or if there is none and the cluster is older. The value of the first server holds for the cluster.',
   }),
   force_bootstrap: flag({
     scope: 'server',

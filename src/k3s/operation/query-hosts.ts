@@ -135,7 +135,9 @@ export class HostQueries {
   }
 
   /** Reads from the hosts that have returned one of these results. The others are not tried again. */
-  reader(results: readonly QueryResult[]): FactReader {
+  reader(
+    results: readonly { readonly host: string; readonly failed?: FleetError | undefined }[],
+  ): FactReader {
     const reached = new Set(results.flatMap(({ host, failed }) => (failed === undefined ? host : [])));
     const ask = async <Value>(host: string, fact: AnyFact<Value>): Promise<Value | undefined> =>
       reached.has(host) ? valueIn((await this.session(host).ask([fact])).get(fact.key)) : undefined;

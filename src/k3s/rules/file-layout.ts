@@ -147,7 +147,10 @@ export const fileLayout: Readonly<Record<DirectoryKind, Entries>> = {
     ['.lock current previous', 'file'],
     [`cni ${sha256} ${sha256}-tmp`, 'tree'],
   ],
-  storage: [['pvc-*', 'volume']],
+  storage: [
+    ['pvc-*', 'volume'],
+    ['.fleet-backup-*', 'tree'],
+  ],
   server: [
     ...credentials,
     ['db', 'db'],

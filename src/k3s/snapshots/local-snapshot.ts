@@ -1,3 +1,4 @@
+import type { Hash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { FleetError, usageError } from '../../core/errors.ts';
 import { fileChunks } from '../../core/file-chunks.ts';
@@ -31,6 +32,15 @@ export async function unlockSnapshot({
   passphrase,
 }: TokenKeys & { readonly snapshot?: string; readonly s3?: boolean }): Promise<UnlockedSnapshot | undefined> {
   if (path === undefined || s3 === true || !existsSync(path)) return undefined;
+  const key = await fileKeyOf(path, { identityFile, passphrase });
+  return key && { key, start: await firstChunk(readLocalSnapshot(path, key)) };
+}
+
+/** As `unlockSnapshot`, for any file that exists. It decrypts only the header. */
+export async function fileKeyOf(
+  path: string,
+  { identityFile, passphrase }: TokenKeys,
+): Promise<Secret | undefined> {
   const head = await firstChunk(readLocalSnapshot(path));
   const type = ageHeader.exec(head.toString('latin1'))?.[1];
   if (type === undefined) {
@@ -42,19 +52,25 @@ export async function unlockSnapshot({
   const fileKey = await decryptWith(keys, path, (decrypter) => decrypter.decryptHeader(head));
   if (fileKey === undefined)
     throw usageError(noKeyForSnapshot({ path, key: hasPassphrase ? 'passphrase' : 'identity' }));
-  const key = new Secret(Buffer.from(fileKey).toString('hex'));
-  return { key, start: await firstChunk(readLocalSnapshot(path, key)) };
+  return new Secret(Buffer.from(fileKey).toString('hex'));
 }
 
 /**
  * The plain text of a snapshot, or of another file of a backup.
  * @param key of an encrypted one
+ * @param hash gets the bytes of the file
  * @throws FleetError SNAPSHOT_DAMAGED or FILE_UNREADABLE
  */
-export async function* readLocalSnapshot(path: string, key?: Secret): AsyncGenerator<Buffer> {
+export async function* readLocalSnapshot(path: string, key?: Secret, hash?: Hash): AsyncGenerator<Buffer> {
+  async function* hashed(): AsyncGenerator<Buffer> {
+    for await (const chunk of fileChunks(path, readSize)) {
+      hash?.update(chunk);
+      yield chunk;
+    }
+  }
   try {
     if (key === undefined) yield* fileChunks(path);
-    else yield* throughAge({ fileKey: Buffer.from(key.reveal(), 'hex') }, fileChunks(path, readSize));
+    else yield* throughAge({ fileKey: Buffer.from(key.reveal(), 'hex') }, hashed());
   } catch (cause) {
     if (key !== undefined && (cause as NodeJS.ErrnoException).syscall === undefined) throw damaged(path);
     throw new FleetError({

@@ -3,11 +3,13 @@ import { buffer } from 'node:stream/consumers';
 import type { Decrypter } from 'age-encryption';
 import type { DeclaredProblem } from '../../core/declare-error.ts';
 import { usageError } from '../../core/errors.ts';
+import { orElse } from '../../core/or-else.ts';
 import { readNamedFile } from '../../core/readable.ts';
 import { Secret } from '../../core/secrets/secret.ts';
 import type { EncryptionKeys } from './age-thread/messages.ts';
 import { throughAge } from './age-thread/through-age.ts';
 import {
+  noKeyForSnapshot,
   noPassphraseToDecrypt,
   noPassphraseToEncrypt,
   recipientInvalid,
@@ -72,6 +74,9 @@ export async function openToken(path: string, keys: TokenKeys): Promise<Secret> 
   const { armor } = await import('age-encryption');
   const text = await readNamedFile(path);
   if (/^\S+$/.test(text.trim())) return new Secret(text.trim());
+  const header = orElse(() => Buffer.from(armor.decode(text)).toString('latin1'), '');
+  if (keys.identityFile === undefined && /^age-encryption\.org\/v1\n-> (?!scrypt )/.test(header))
+    throw usageError(noKeyForSnapshot({ path, key: 'identity' }));
   const opened = await decryptWith(keys, path, (decrypter) => decrypter.decrypt(armor.decode(text), 'text'));
   if (opened === undefined) throw usageError(noPassphraseToDecrypt({ path }));
   return new Secret(opened.trim());

@@ -1,7 +1,7 @@
 import { declareError } from '../../core/declare-error.ts';
 import { formatAge, formatDeadline } from '../../core/duration-text.ts';
 import { flagNeedsAll } from '../../core/error-codes.ts';
-import { count, formatBytes, nameList } from '../../core/wording.ts';
+import { count, formatBytes, nameList, oneLine } from '../../core/wording.ts';
 import { listed } from '../../core/words.ts';
 import { chartInstallFailed } from '../charts/error-codes.ts';
 import { domainFix, type SelinuxProblem } from '../host/selinux-problems.ts';
@@ -153,15 +153,16 @@ export const backupTooOld = declareError('BACKUP_TOO_OLD', {
   explanation: 'The cluster has no complete backup that is as recent as `backup_max_age` demands.',
   message: ({ ageMs, maxAgeMs }: { ageMs: number | undefined; maxAgeMs: number }) =>
     `${ageMs === undefined ? 'there is no complete backup' : `the last complete backup is ${formatAge(ageMs)} old`}, and backup_max_age is ${formatAge(maxAgeMs)}`,
-  fix: 'Run fleet backup save --to DIR, and find out why the scheduled one has failed.',
-  library: { fix: 'Call saveBackup, and find out why the scheduled backup has failed.' },
+  fix: 'Run fleet backup save --to DIR, and check its schedule.',
+  library: { fix: 'Call saveBackup, and check its schedule.' },
   example: { ageMs: 180_000_000, maxAgeMs: 93_600_000 },
 });
 
-export const backupNotRecorded = declareError('BACKUP_NOT_RECORDED', {
+export const backupMissing = declareError('BACKUP_MISSING', {
   explanation:
-    'A backup is complete, but no server could note it, so `fleet status` shows an older one. This is a warning.',
-  message: ({ reason }: { reason: string }) => `no server has recorded the backup: ${reason}`,
-  fix: 'Fix the reported cause before the next backup.',
-  example: { reason: 'No space left on device' },
+    'This machine has saved the last complete backup, and its directory is not there. This is a warning.',
+  message: ({ path }: { path: string }) => `the last backup is not there: ${oneLine(path)}`,
+  fix: 'Mount its disk. If it was deleted, save a new one: fleet backup save --to DIR',
+  library: { fix: 'Mount its disk. If it was deleted, call saveBackup.' },
+  example: { path: '/backup/shop/2027-01-09T030000Z' },
 });

@@ -8,7 +8,7 @@ import { startGraceS } from '../facts/pod-trouble.ts';
 import type { Condition } from '../history/operation-table.ts';
 import { manifestFailed } from '../manifests/error-codes.ts';
 import { podNetworkBroken } from '../network/probe/error-codes.ts';
-import { volumeDataMissing } from '../volumes/error-codes.ts';
+import { volumeDataMissing, volumesBegunAnew } from '../volumes/error-codes.ts';
 import { chartHasFailed, chartWithoutRelease, clusterUnhealthy, secondNode } from './error-codes.ts';
 import type { ObservedCluster } from './observe-cluster.ts';
 import type { ObservedChart, ObservedServices } from './observe-services.ts';
@@ -93,10 +93,11 @@ function clusterFindings(observed: ObservedCluster): readonly Finding[] {
 }
 
 function serviceFindings(services: ObservedServices): readonly Finding[] {
-  const { dns, charts, manifests = [], lostVolumes = [], addresses, exempt = [] } = services;
+  const { dns, charts, manifests = [], lostVolumes = [], begunAnew = [], addresses, exempt = [] } = services;
   const matchers = exempt.map(globMatcher);
   const counts = (name: string): boolean => !matchers.some((matches) => matches(name));
   const volumes = lostVolumes.filter(({ claim }) => counts(claim));
+  const anew = begunAnew.filter(({ claim }) => counts(claim));
   const noDns =
     dns === undefined || dns.kind === 'running' || (dns.kind === 'off' && !dns.hasFailed) ? undefined : dns;
   const coreDns = services.pods.find(isCoreDns);
@@ -118,6 +119,14 @@ function serviceFindings(services: ObservedServices): readonly Finding[] {
           {
             text: `the data of ${volumes.map(({ claim }) => claim).join(', ')} is missing`,
             problem: volumeDataMissing({ volumes }),
+          },
+        ]),
+    ...(anew.length === 0
+      ? []
+      : [
+          {
+            text: `the content of ${anew.map(({ claim }) => claim).join(', ')} is not that of the last backup`,
+            problem: volumesBegunAnew({ volumes: anew }),
           },
         ]),
     ...charts.flatMap(chartFinding),

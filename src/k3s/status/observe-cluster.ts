@@ -14,12 +14,20 @@ import { agentTokenNotSaved } from '../preflight/error-codes.ts';
 import { observedNodes, recoveryFacts } from '../recovery/observed-nodes.ts';
 import type { Role } from '../rules/paths.ts';
 import { scheduleError } from '../snapshots/schedule-failure.ts';
+import { newestDirectories, savedDirectories } from '../volumes/facts/saved-directories.ts';
 import { agentFacts, missingNodeWarnings, movedDataWarnings, serverTokenWarnings } from './agent-warnings.ts';
 import { type ApiAddress, apiAddress, vipFact } from './api-address.ts';
 import { type DataAdvice, dataAdvice } from './data-advice.ts';
 import { nodeUnderPressure, selinuxMismatch } from './error-codes.ts';
 import { type ExpiryProblem, kubeconfigExpiry, nodeExpiryProblems } from './expiry-problems.ts';
-import { backupAgeProblem, backupRecord, type LastBackup, newestBackup } from './last-backup.ts';
+import {
+  backupAgeProblem,
+  backupRecord,
+  clusterCreation,
+  type LastBackup,
+  lastBackupOf,
+  newestBackup,
+} from './last-backup.ts';
 import { type NodeStatus, nodeStatus, type Side, type StatusFacts, statusFacts } from './node-status.ts';
 import { observeServices, type ServicesReading, serviceFacts } from './observe-services.ts';
 import { quorumWarning } from './quorum-warning.ts';
@@ -97,7 +105,7 @@ export class ClusterObserver {
           ...Object.values(facts),
           ...recoveryFacts(nodeViewOf(this.loaded, host)),
           ...agentFacts(nodeViewOf(this.loaded, host)),
-          ...(role === 'server' ? [this.#vip, backupRecord] : []),
+          ...(role === 'server' ? [this.#vip, backupRecord, savedDirectories] : []),
           ...(host.name === this.#apiServer ? serviceFacts(this.loaded, host.name) : []),
         ];
         return this.queries.host(host.name, all, { timeoutMs });
@@ -136,7 +144,7 @@ export class ClusterObserver {
         const failed = resultOf.get(name)?.of(snapshotFailure);
         return failed === undefined ? [] : [scheduleError(name, failed)];
       }),
-      ...this.#backupState(identity, resultOf),
+      ...(await this.#backupState(identity, resultOf, ofCluster)),
       passwordWarnings: this.#targets.flatMap(({ host: { name }, facts }) =>
         resultOf.get(name)?.of(facts.hasRewrittenPasswords) ? { ...agentTokenNotSaved(), host: name } : [],
       ),
@@ -168,17 +176,26 @@ export class ClusterObserver {
     };
   }
 
-  #backupState(
+  async #backupState(
     { servers, shared }: ClusterIdentity,
     results: ReadonlyMap<string, QueryResult>,
-  ): Pick<ObservedCluster, 'lastBackup' | 'backupProblem'> {
+    ofCluster: readonly QueryResult[],
+  ): Promise<Pick<ObservedCluster, 'lastBackup' | 'backupProblem'>> {
     if (!servers.some(({ isInstalled }) => isInstalled)) return {};
     const last = newestBackup(
       servers.map(({ host }) => results.get(host)?.of(backupRecord)),
       shared.cluster,
     );
     const { backupMaxAgeS } = nodeViewOf(this.loaded, firstNodeOf(this.loaded.cluster())).settings;
-    return { lastBackup: last ?? null, backupProblem: backupAgeProblem(last, backupMaxAgeS, new Date()) };
+    const api = ofCluster.find((result) => listedNodes(result) !== undefined)?.host;
+    const createdAt =
+      last === undefined && backupMaxAgeS !== undefined && api !== undefined
+        ? (await this.queries.host(api, [clusterCreation])).of(clusterCreation)
+        : undefined;
+    return {
+      lastBackup: last === undefined ? null : await lastBackupOf(last),
+      backupProblem: backupAgeProblem(last, createdAt, backupMaxAgeS, new Date()),
+    };
   }
 
   async #services(
@@ -193,6 +210,7 @@ export class ClusterObserver {
       : observeServices(this.loaded, result, this.queries.reader(ofCluster), {
           nodes: nodes ?? [],
           statuses,
+          saved: newestDirectories(ofCluster.map((one) => one.of(savedDirectories))).volumes,
         });
   }
 

@@ -19,7 +19,9 @@ import type { K3sNodeView } from '../node-view/node-view.ts';
 import { k3sSetting } from '../node-view/written-settings.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import type { QueryResult } from '../operation/query-hosts.ts';
+import { type HostedVolume, judgeDirectories } from '../volumes/begun-anew.ts';
 import { type PinnedVolume, pinnedVolumes } from '../volumes/facts/pinned-volumes.ts';
+import type { SavedDirectories } from '../volumes/facts/saved-directories.ts';
 import { existingPathFacts, expectedVolumes, type LostVolume, lostAmong } from '../volumes/lost-volumes.ts';
 import { podReleased } from '../workloads/error-codes.ts';
 import { type ServedAddress, servedAddresses } from './facts/served-addresses.ts';
@@ -46,6 +48,7 @@ export interface ObservedServices {
     readonly second: string;
   }[];
   readonly lostVolumes?: readonly LostVolume[];
+  readonly begunAnew?: readonly HostedVolume[];
   /** The patterns of `workload_exempt`. */
   readonly exempt?: readonly string[];
 }
@@ -63,6 +66,8 @@ interface KnownNodes {
   readonly nodes: readonly K3sNode[];
   /** Of the inventory's hosts. */
   readonly statuses: readonly NodeStatus[];
+  /** The directories that their volumes had at the last backup. */
+  readonly saved: SavedDirectories['volumes'];
 }
 
 /** What to ask one server for `observeServices`. */
@@ -112,6 +117,14 @@ export async function observeServices(
   const existing = [...existingPathFacts(expected)].map(
     async ([host, fact]) => [host, await reader.ask(host, fact)] as const,
   );
+  const hosted = volumes.flatMap(({ name, dataPath }) =>
+    name in known.saved
+      ? expected.flatMap(({ claim, path, host }) =>
+          path === dataPath && host ? { name, claim, path, host } : [],
+        )
+      : [],
+  );
+  const judged = await judgeDirectories(loaded, reader, hosted, { saved: known.saved, pinned: volumes });
   return {
     services: {
       manifests: manifests.manifests,
@@ -120,6 +133,7 @@ export async function observeServices(
       addresses,
       dns: result.of(dnsState(setup)),
       lostVolumes: lostAmong(expected, new Map(await Promise.all(existing))),
+      begunAnew: judged.filter(({ hasBegunAnew }) => hasBegunAnew),
       secondNodes: secondNodes(loaded, known, volumes),
       exempt: firstServerOf(server).settings.workloadExempt,
     },

@@ -14,7 +14,7 @@ import { withHostQueries } from '../operation/query-hosts.ts';
 import { maskProblem } from '../operation/quoted-secrets.ts';
 import { planRun } from '../operation/run.ts';
 import { type ApiAddress, withProbe } from './api-address.ts';
-import { stillUnhealthy, waitWithoutServer } from './error-codes.ts';
+import { backupMissing, stillUnhealthy, waitWithoutServer } from './error-codes.ts';
 import type { ServedAddress } from './facts/served-addresses.ts';
 import { type Health, healthOf, isWarning } from './health.ts';
 import type { LastBackup } from './last-backup.ts';
@@ -162,6 +162,7 @@ function reportOf(
       ...(observed.releasedPodWarnings ?? []),
       ...expiry.flatMap(({ problem, isFailure }) => (isFailure ? [] : problem)),
       ...selinuxWarnings,
+      ...(observed.lastBackup?.isMissing ? [backupMissing(observed.lastBackup)] : []),
       ...drift.warnings,
     ],
     errors: health.errors.map((error) => maskProblem(error.toFault(), loaded.options.redactor)),

@@ -1,4 +1,5 @@
 import { declareError } from '../../core/declare-error.ts';
+import { quote } from '../../core/shell.ts';
 import { count } from '../../core/wording.ts';
 import { moveUnfinished } from '../history/error-codes.ts';
 import type { LostVolume } from './lost-volumes.ts';
@@ -42,6 +43,33 @@ export const volumeDataMissing = declareError('VOLUME_DATA_MISSING', {
         path: '/var/lib/rancher/k3s/storage/pvc-1f0c_shop_data-db-0',
         host: 'agent1',
       },
+    ],
+  },
+});
+
+export const volumesBegunAnew = declareError('VOLUME_BEGUN_ANEW', {
+  explanation:
+    'A local volume has another directory than at its last backup, and that is no copy of it. If the disk of a `hostPath` volume is away, the kubelet creates an empty directory, and the application begins anew. `fleet status` fails, and the volume is neither saved, restored nor moved until you decide.',
+  message: ({ volumes }: { volumes: readonly (MovedVolume & { host: string })[] }) =>
+    [
+      `${count(volumes.length, 'claim')} ${volumes.length === 1 ? 'has' : 'have'} lost the content of the last backup:`,
+      ...volumes
+        .slice(0, maxListed)
+        .map(
+          ({ name, claim, path, host }) => `${claim || name}: ${path} on ${host} is another directory now`,
+        ),
+      ...(volumes.length > maxListed ? [`and ${volumes.length - maxListed} more`] : []),
+    ].join('\n'),
+  fix: ({ volumes: [first] }) => {
+    const claim = `--claim ${quote(first?.claim || (first?.name ?? ''))}`;
+    return `If its disk is not mounted, mount it, and delete the pod. If the disk is lost, fleet backup restore DIR ${claim} brings back the last backup, and sets the new content aside. Only if the new content is right: fleet backup save --to DIR ${claim}`;
+  },
+  library: {
+    fix: 'If its disk is not mounted, mount it, and delete the pod. If the disk is lost, name the claim in the option claims of restoreBackup. Only if the new content is right, name it in that of saveBackup.',
+  },
+  example: {
+    volumes: [
+      { name: 'pvc-1f0c', claim: 'shop/data-db-0', path: '/mnt/usb/pvc-1f0c_shop_data-db-0', host: 'agent1' },
     ],
   },
 });

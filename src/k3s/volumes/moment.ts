@@ -1,7 +1,7 @@
-import { posix } from 'node:path';
 import { linesOf } from '../../ansible/facts/answer-lines.ts';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import { flushFunction, packScript, type StreamEnd, withPrograms } from './stream.ts';
+import { inWorkFolder } from './work-folders.ts';
 
 /**
  * The scripts that copy volumes as they were at one moment, while their pods run. Each volume is listed and then streamed. If a second list
@@ -18,26 +18,18 @@ export interface Moment {
   readonly work: string;
 }
 
-/** Prints a new directory beside a volume, and deletes it when stdin ends, as it does with the connection. A reboot leaves it to the next run. */
-export function holdWorkFolder(path: string): ShellScript {
-  const prefix = `${posix.dirname(path)}/.fleet-backup-`;
-  return sh`for left in ${prefix}*; do [ -d "/proc/\${left##*-}" ] || rm -rf "$left"; done
-work=${prefix}$$
-trap 'rm -rf "$work"' EXIT; trap 'exit 1' HUP INT TERM PIPE
-rm -rf "$work" && mkdir -m 0700 "$work" && echo "$work" && cat > /dev/null`;
-}
-
 /** k3s unpacks a BusyBox whose tar can read a list of names. */
 function withBundledTar({ dataFolder, isGnu }: Moment): ShellScript {
   return isGnu ? sh`:` : sh`PATH=${`${dataFolder}/data/current/bin`}:$PATH`;
 }
 
-/** It unpacks GNU find too. */
-function functionsFor({ dataFolder, paths, work }: Moment): ShellScript {
+/** It unpacks GNU find too. A list has the mtime only for BusyBox, whose archives lack the ctime. */
+function functionsFor({ dataFolder, isGnu, paths, work }: Moment): ShellScript {
+  const format = `%y %i %C@ %s ${isGnu ? '-' : '%Ts'} %p\\0`;
   return sh`${withPrograms(dataFolder)}
 each() { at=0; for path in ${paths}; do own=${work}/$at; "$@" || return; at=$((at + 1)); done; }
 list() {
-  (cd "$path" && PATH=${`${dataFolder}/data/current/bin`}:$PATH find . ! -type s -printf '%y %i %C@ %s %p\\0') > "$own.raw"; listed=$?
+  (cd "$path" && PATH=${`${dataFolder}/data/current/bin`}:$PATH find . ! -type s -printf ${format}) > "$own.raw"; listed=$?
   tr '\\n\\000' '\\001\\n' < "$own.raw" > "$own.$1" && return "$listed"
 }
 is_unchanged() { list again && [ "$(cksum < "$own.$1")" = "$(cksum < "$own.again")" ]; }`;
@@ -45,12 +37,13 @@ is_unchanged() { list again && [ "$(cksum < "$own.$1")" = "$(cksum < "$own.again
 
 /**
  * Prints the sum of the file sizes in each volume. From then on, a write shows in the time of its file: `sync` makes mapped pages clean, and the
- * clock of the file system ticks, on some only once a second.
+ * clock of the file system ticks, on some only once a second. The archives of BusyBox have only seconds too.
  */
 export function beginScript(moment: Moment): ShellScript {
-  return sh`${functionsFor(moment)}
+  return sh`${inWorkFolder(moment.work)}
+${functionsFor(moment)}
 ${flushFunction}
-tick=0.02
+tick=${moment.isGnu ? '0.02' : '1'}
 begin() {
   list before 2> /dev/null || [ -s "$own.before" ] || list before || return
   flush "$path" || return
@@ -62,26 +55,72 @@ each begin && sleep "$tick"`;
 
 /** What tar says about an entry that is replaced meanwhile. The second pass has such an entry. */
 const racingMessages =
-  'No such file|Not a directory|Too many levels|Cannot readlink: Invalid|changed as we read|removed before we read|File shrank|socket ignored|previous errors';
+  'No such file|Not a directory|Too many levels|Cannot readlink: Invalid|changed as we read|removed before we read|File shrank|short read|socket ignored|previous errors';
 
-/** Prints the archive of one volume. `-v` notes its entries, because a directory may have had another name while tar looked for it. */
+/** Prints the archive of one volume, which the control node has to check: tar goes on after an entry has changed under it. */
 export function firstPassScript(moment: Moment, index: number): ShellScript {
   const { dataFolder, isGnu, paths, work } = moment;
   const log = `${work}/${index}.log`;
-  const entries = ['-v', ...(isGnu ? ['--quoting-style=literal'] : []), '.'];
-  return sh`${withBundledTar(moment)}
-{ ${packScript({ dataFolder, path: paths[index] ?? '' }, isGnu, entries)}; } 2> ${log}; code=$?
-said=$(grep '^tar: ' ${log} | grep -Ev ${racingMessages} | head -n 1)
-[ -z "$said" ] && [ "$code" -le 2 ] && grep -qx '\\./*' ${log} && exit
+  return sh`${inWorkFolder(work)}
+${withBundledTar(moment)}
+{ ${packScript({ dataFolder, path: paths[index] ?? '' }, isGnu)}; } 2> ${log}; code=$?
+said=$(grep -Ev ${racingMessages} ${log} | grep '^tar: ' | head -n 1)
+[ -z "$said" ] && [ "$code" -le 2 ] && { [ "$code" = 0 ] || grep -q '^tar: ' ${log}; } && exit
 printf '%s\\n' "\${said:-$(tail -n 1 ${log})}" >&2; exit 1`;
 }
 
-/** Writes the entries that the first pass lacks, with their hard links and directories, and those that it has right. */
-const compareProgram = String.raw`function name(line) { sub(/^[^ ]* [^ ]* [^ ]* [^ ]* /, "", line); return line }
-part == "log" { sub(/\/$/, ""); archived[$0]; next }
-part == "before" { if (name($0) in archived) copied[$0]; next }
-part == "find" { if (!($0 in copied)) inodes[$2]; next }
-part == "mark" { if ($2 in inodes) { path = name($0); changed[path]; sub(/\/[^\/]*$/, "", path); changed[path] }; next }
+/** An entry of the first pass, as the control node has seen it arrive. */
+interface Arrived {
+  /** With one character for each byte. */
+  readonly name: string;
+  /** Only of a file that is no hard link to an earlier one. */
+  readonly sizeBytes: number | undefined;
+  readonly mtimeS: number;
+  readonly ctime: string | undefined;
+}
+
+/** A line for `noteArrivedScript`. find prints ten digits of a fraction. */
+export function arrivedLine({ name, sizeBytes, mtimeS, ctime }: Arrived): string {
+  const [seconds, fraction = ''] = ctime?.split('.') ?? [];
+  const time = seconds === undefined ? mtimeS : `${seconds}.${fraction.padEnd(10, '0')}`;
+  return `${time} ${sizeBytes ?? '-'} ${name.replaceAll('\n', '\x01')}\n`;
+}
+
+/** Stores the lines on stdin. Only these entries can stay of the first pass. */
+export function noteArrivedScript({ work }: Moment, index: number): ShellScript {
+  return sh`${inWorkFolder(work)}
+cat > ${work}/${index}.arrived`;
+}
+
+/**
+ * Writes the entries that the first pass lacks, with their hard links and directories, and those that it has right.
+ *
+ * While tar read a directory, another one may have had its name. So an entry must have arrived with its own time and size. Twins have those
+ * in common, and their path below two directories that may have been renamed: both are copied again. A rename changes the directory and
+ * its parent.
+ */
+const compareProgram = String.raw`function name(line) { sub(/^[^ ]* [^ ]* [^ ]* [^ ]* [^ ]* /, "", line); return line }
+function parent(path) { sub(/\/[^\/]*$/, "", path); return path }
+function time() { return $5 == "-" ? $3 : $5 }
+function find_twins(path, others,  at, key) {
+  while (depth > 0 && index(path, renamed[depth]) != 1) depth--
+  for (at = 1; at <= depth; at++) {
+    key = time() " " $4 " " substr(path, length(renamed[at]))
+    if (key in twins && twins[key] != $2 "") { inodes[$2]; inodes[twins[key]] }
+    twins[key] = $2 ""
+  }
+  if ($1 == "d" && !($0 in others)) { if (path != "." && parent(path) in touched) renamed[++depth] = path "/"; touched[path] }
+}
+part == "directories" { if ($1 == "d") later[$0]; next }
+part == "arrived" { arrived[$0]; next }
+part == "before" {
+  path = name($0); find_twins(path, later)
+  if ($1 == "d") earlier[$0]
+  if ((time() " " $4 " " path) in arrived || (time() " - " path) in arrived) copied[$0]
+  next
+}
+part == "find" { if (!($0 in copied)) inodes[$2]; if (depth > 0 || $1 == "d") find_twins(name($0), earlier); next }
+part == "mark" { if ($2 in inodes) { path = name($0); changed[path]; changed[parent(path)] }; next }
 { path = name($0); if (path in changed) print path > ENVIRON["changed"] }
 $1 == "d" { print path "/"; next }
 !(path in changed) { print path }`;
@@ -91,7 +130,8 @@ function planFunction({ isGnu }: Moment): ShellScript {
   const sum = `{ bytes += 2048 + (${isGnu ? '$1 * 512 < $2' : '0'} ? $1 * 512 : $2) } END { printf "%.0f\\n", bytes }`;
   return sh`plan() {
   echo . > "$own.changed"
-  changed=$own.changed awk ${compareProgram} part=log "$own.log" part=before "$own.before" part=find "$own.now" part=mark "$own.now" part=print "$own.now" > "$own.kept" &&
+  changed=$own.changed awk ${compareProgram} part=directories "$own.now" part=arrived "$own.arrived" part=before "$own.before" \\
+    part=find "$own.now" part=mark "$own.now" part=print "$own.now" > "$own.kept" &&
     tr '\\n\\001' '\\000\\n' < "$own.changed" > "$own.names" &&
     (cd "$path" && xargs -0 stat -c '%b %s' < "$own.names" 2> /dev/null | awk ${sum})
 }`;
@@ -108,7 +148,8 @@ export interface Pause {
 /** Ends the copy. `settledIn` reads its output. */
 export function settleScript(moment: Moment, pause: Pause): ShellScript {
   const { work } = moment;
-  return sh`${functionsFor(moment)}
+  return sh`${inWorkFolder(work)}
+${functionsFor(moment)}
 ${planFunction(moment)}
 total() { awk '$1 != "d" { files++ } END { print "volume", NR, files + 0 }' "$own.$1"; }
 if each is_unchanged before 2> /dev/null; then each total before; exit; fi
@@ -117,7 +158,7 @@ needed=$(each estimate | awk '{ sum += $1 } END { printf "%.0f", sum }')
 room=$(($(stat -f -c '%a * %S' ${work}) - ${Math.ceil(pause.reserveBytes)}))
 [ "$needed" -le "$room" ] || { echo "full $needed $room"; exit; }
 read -r begun _ < /proc/uptime
-room=$room setsid sh -c ${guardScript(moment, pause).text} > ${work}/said 2>&1 < /dev/null
+room=$room setsid sh -c ${guardScript(moment, pause).text} > ${work}/said 2>&1 < /dev/null 9<&-
 read -r ended _ < /proc/uptime
 if [ -e ${work}/packed ]; then echo "paused $begun $ended"; each total now
 elif [ -e ${work}/late ]; then echo "late $needed"
@@ -203,8 +244,10 @@ export function secondPassScripts(
   index: number,
 ): Readonly<Record<'keep' | 'changes', ShellScript>> {
   return {
-    keep: sh`tr '\\n\\001' '\\000\\n' < ${work}/${index}.kept`,
-    changes: sh`cat ${work}/${index}.tar`,
+    keep: sh`${inWorkFolder(work)}
+tr '\\n\\001' '\\000\\n' < ${work}/${index}.kept`,
+    changes: sh`${inWorkFolder(work)}
+cat ${work}/${index}.tar`,
   };
 }
 

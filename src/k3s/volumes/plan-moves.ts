@@ -9,11 +9,13 @@ import { writtenSettings } from '../node-view/written-settings.ts';
 import type { OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import { type HostQueries, queryEach, withHostQueries } from '../operation/query-hosts.ts';
+import { readNotes } from '../operation/server-notes.ts';
 import { evictionThreshold } from '../rules/eviction.ts';
+import { judgeDirectories } from './begun-anew.ts';
 import { rebindingRefusal } from './binding.ts';
 import { type Candidate, chooseTargets, type LiveSource } from './choose-targets.ts';
 import { scheduling } from './claim-users.ts';
-import { moveStopped, noTargetForVolumes, volumesNotMovable } from './error-codes.ts';
+import { moveStopped, noTargetForVolumes, volumesBegunAnew, volumesNotMovable } from './error-codes.ts';
 import { directorySizes, existingPaths, fixedPaths, usedPaths } from './facts/directories.ts';
 import {
   type PinnedVolume,
@@ -21,6 +23,7 @@ import {
   pinnedVolumes,
   provisionedAmong,
 } from './facts/pinned-volumes.ts';
+import { newestDirectories, savedDirectories } from './facts/saved-directories.ts';
 import { isOnNode, labelled } from './facts/volume-manifest.ts';
 import { oldCopyPath, type PlannedMove } from './rules/move.ts';
 import { hasGnuTar } from './stream.ts';
@@ -53,7 +56,7 @@ interface MoveRequest {
   readonly targets: readonly Host[];
 }
 
-/** Changes nothing. A volume whose directory is gone is left out. @throws FleetError VOLUME_NOT_MOVABLE */
+/** Changes nothing. A volume whose directory is gone is left out. @throws FleetError VOLUME_NOT_MOVABLE or VOLUME_BEGUN_ANEW */
 export function planMoves(
   loaded: LoadedCluster,
   { server, leaving, targets }: MoveRequest,
@@ -74,6 +77,13 @@ export function planMoves(
         ...moveStopped({ reason: 'the API has not listed the volumes and their pods' }),
         host: server,
       });
+    const hosted = sources.flatMap(({ host, volumes }) => volumes.map((volume) => ({ ...volume, host })));
+    const saved = newestDirectories(await readNotes(loaded, query, savedDirectories)).volumes;
+    // The move would make the new content the volume's own, and leave the real one behind.
+    const anew = (await judgeDirectories(loaded, query.reader(hosted), hosted, { saved, pinned })).filter(
+      ({ hasBegunAnew }) => hasBegunAnew,
+    );
+    if (anew.length > 0) throw new FleetError(volumesBegunAnew({ volumes: anew }));
     const holder = sources.find((source) => source.volumes.length > 0);
     if (holder !== undefined && refused !== undefined)
       throw usageError(volumesNotMovable({ ...holder, cause: 'admission', subject: refused }));

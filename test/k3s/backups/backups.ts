@@ -17,7 +17,7 @@ export function backupOn(day: number, more: Partial<Backup> = {}): Backup {
     name,
     createdAt: `2027-01-0${day}T03:00:00.000Z`,
     path: `/backup/shop/${name}`,
-    isDamaged: false,
+    damaged: [],
     ...more,
   };
 }

@@ -1,13 +1,15 @@
-import { readdirSync, readFileSync, rmSync } from 'node:fs';
+import { execFile, execFileSync } from 'node:child_process';
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, inject, onTestFinished, test, vi } from 'vitest';
 import { listBackups, loadCluster, restoreBackup, saveBackup, status } from '../../../src/index.ts';
 import { variant } from '../../fleet/variants.ts';
 import { reinstall, useMachines } from '../../up/bank-cluster.ts';
 import { shortLease } from '../../up/killed-move.ts';
-import { clusterNodes, type Lab, on, startLab } from '../../up/lab.ts';
+import { clusterNodes, doorBefore, type Lab, on, startLab } from '../../up/lab.ts';
 import { screenOf } from '../../up/shop.ts';
 
 const vars = { cluster_context: 'shop' };
@@ -42,9 +44,8 @@ describe('the backup of a cluster', () => {
 
   test('shows in status, and brings back all machines with one command', async () => {
     expect(firstUp).toContain('It has no backup yet: fleet backup save --to DIR\n');
-    expect(await screenOf(lab, 'status -e backup_max_age=26h', 1)).toMatch(
-      /Last backup: none.*BACKUP_TOO_OLD/s,
-    );
+    expect(await screenOf(lab, 'status -e backup_max_age=26h')).toContain('Last backup: none');
+    expect(await screenOf(lab, 'status -e backup_max_age=1', 1)).toContain('BACKUP_TOO_OLD');
     const { stdout } = await lab.cli.run(keys.save.split(' '), { expect: 0 });
     expect(stdout.split('\n').at(-2)).toMatch(/backups\/shop\/\d{4}-\d\d-\d\dT\d{6}Z$/);
     const id = await clusterId(lab);
@@ -60,6 +61,69 @@ describe('the backup of a cluster', () => {
     });
     expect(await screenOf(lab, 'status -e backup_max_age=26h')).toMatch(/Last backup: .* ago/);
     await screenOf(lab, 'plan');
+  });
+
+  test('goes neither to the system disk when its own is away, nor unnoticed when it is deleted', async () => {
+    const to = join(lab.nodes.directory, 'usb/backups');
+    const save = keys.save.replace(keys.to, to);
+    const swapDisks = (from: string, into: string) =>
+      renameSync(join(lab.nodes.directory, from), join(lab.nodes.directory, into));
+    await screenOf(lab, save);
+    swapDisks('usb', 'first');
+    expect(await screenOf(lab, save, 1)).toMatch(/BACKUP_TARGET_EMPTY.*--init/s);
+    expect(existsSync(join(to, '..'))).toBe(false);
+    expect(await screenOf(lab, 'status')).toMatch(/Last backup: .*, which is not there.*BACKUP_MISSING/s);
+    await on(
+      lab,
+      'server-1',
+      `cd /usr/local/lib/fleet; rm k3s-backup-targets.json; sed -i 's/,"machine":"[^"]*"//' k3s-last-backup.json`,
+    );
+    expect(await screenOf(lab, `${save} --check`, 1), 'with a record that names no machine').toContain(
+      'BACKUP_TARGET_EMPTY',
+    );
+    await screenOf(lab, `${save} --init`);
+    swapDisks('usb', 'second');
+    swapDisks('first', 'usb');
+    expect(await screenOf(lab, save)).not.toContain('warning');
+  });
+
+  test('is saved by the line for cron, in its environment and without a word', async () => {
+    const [, command = ''] = /```sh\n(.*?)```/s.exec(readFileSync('docs/backups.md', 'utf8')) ?? [];
+    const prefix = join(lab.nodes.directory, 'own prefix');
+    mkdirSync(prefix);
+    symlinkSync(inject('fleetCommand'), join(prefix, 'fleet.js'));
+    await writeFile(join(prefix, 'fleet'), `#!/bin/sh\nexec node "${prefix}/fleet.js" "$@"\n`, {
+      mode: 0o755,
+    });
+    await writeFile(join(prefix, 'crontab'), '#!/bin/sh\n[ "$1" = - ] && cat\n', { mode: 0o755 });
+    const to = join(lab.nodes.directory, 'nightly');
+    const pasted = command.replace('/backup', to).replace('age1…', keys.recipient);
+    const shell = { cwd: lab.nodes.directory, env: { PATH: `${prefix}:${process.env.PATH}` } };
+    const line = execFileSync('sh', ['-c', pasted], { ...shell, encoding: 'utf8' }).replace(/^(\S+ ){5}/, '');
+    const cron = { cwd: '/', env: { PATH: '/usr/bin:/bin', HOME: lab.cli.home } };
+    expect(await promisify(execFile)('/bin/sh', ['-c', line], cron)).toEqual({ stdout: '', stderr: '' });
+    expect(readdirSync(join(to, 'shop'))).toHaveLength(1);
+  });
+
+  test('fails with 1 on a full disk, and leaves nothing', variant, async () => {
+    const to = join(lab.nodes.directory, 'full');
+    mkdirSync(to);
+    execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=16k', 'tmpfs', to]);
+    onTestFinished(() => void execFileSync('umount', [to]));
+    expect(await screenOf(lab, keys.save.replace(keys.to, to), 1)).toContain('no space is left');
+    expect(readdirSync(join(to, 'shop'))).toEqual([]);
+  });
+
+  test('waits for a run that restarts k3s', variant, async () => {
+    const door = await doorBefore(lab, 'server-1', 'k3s');
+    const restart = lab.cli.start(['restart', '--yes', '--limit', 'server-1']);
+    await expect
+      .poll(() => on(lab, 'server-1', 'systemctl is-active k3s; true'), { timeout: 120_000 })
+      .toBe('activating');
+    const save = lab.cli.start(keys.save.split(' '));
+    await save.untilSaid(new RegExp(`waiting for up to 10m for another run: .* process ${restart.pid} `));
+    await door.open();
+    expect([(await restart.ended).code, (await save.ended).code]).toEqual([0, 0]);
   });
 
   test('is saved with --all, and saved, listed and restored by the library', variant, async () => {

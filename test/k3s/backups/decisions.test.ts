@@ -4,7 +4,6 @@ import { pauseLimitS } from '../../../src/k3s/backups/copy-volumes.ts';
 import { probedPod } from '../../../src/k3s/backups/facts.ts';
 import { declaredNodes, formerNodes } from '../../../src/k3s/backups/lost-nodes.ts';
 import { needsOf, type Situation, volumesOfSnapshot } from '../../../src/k3s/backups/needs.ts';
-import { retentionOf } from '../../../src/k3s/backups/retention.ts';
 import type { ClaimPod } from '../../../src/k3s/volumes/claim-pods.ts';
 import { backupOn, database, index, machine } from './backups.ts';
 
@@ -22,6 +21,7 @@ describe('a volume of agent-1 needs', () => {
       { backups: [backupOn(1, { volumes: [{ ...database, files: 0 }] })] },
       '',
     ],
+    ['a decision if it has begun anew', 'data', { begunAnew: [database.name] }, 'begun anew on agent-1'],
     ['its data set aside if it is named', 'data', named, 'restore on agent-1, aside'],
     ['its node while that is only unreachable', 'down', {}, 'unreachable on agent-1'],
     ['its node even if it is named', 'down', named, 'unreachable on agent-1'],
@@ -48,6 +48,7 @@ describe('a volume of agent-1 needs', () => {
       isGone: () => false,
       claims: [],
       isExcluded: () => false,
+      begunAnew: [],
       ...more,
     };
     const shown = needsOf([database], situation).map(
@@ -75,32 +76,6 @@ test('--gone takes an unreachable host, or a Node that no host has', () => {
   expect(declaredNodes(['agent-1', 'old'], machines, ['old'])).toEqual(['pi', 'old']);
   expect(() => declaredNodes(['server-1'], machines, [])).toThrow('is reachable');
   expect(() => declaredNodes(['agent1'], machines, [])).toThrow('is not a host');
-});
-
-describe('--keep 1', () => {
-  const without = { volumes: [] };
-  const having = (more: object) => ({ volumes: [{ ...database, ...more }] });
-  test.each([
-    ['deletes the older ones', [{}, {}, {}], [2, 1]],
-    ['keeps the last copy of a claim', [without, {}, {}], [1]],
-    [
-      'keeps the last from before each reinstallation',
-      [having({ installation: 'c' }), having({ installation: 'b' }), {}],
-      [],
-    ],
-    ['keeps the last from before the claim was made again', [having({ name: 'pvc-new' }), {}, {}], [1]],
-    ['counts no damaged one as a copy', [without, { isDamaged: true }, {}], []],
-    ['counts no incomplete one', [{ failed: ['shop/x'] }, {}, {}], [1]],
-  ])('%s', (_name, newestFirst, expired) => {
-    const backups = newestFirst.map((more, at) => backupOn(3 - at, more));
-    expect(
-      retentionOf(backups, 1, new Set([database.claim])).expired.map(({ name }) => Number(name[9])),
-    ).toEqual(expired);
-  });
-
-  test('deletes the last copy of a claim that no longer exists', () => {
-    expect(retentionOf([backupOn(2, without), backupOn(1)], 1, new Set()).expired).toHaveLength(1);
-  });
 });
 
 test.each([

@@ -8,10 +8,10 @@ import { type ControlPlane, controlPlaneNeeds } from '../../fleet/control-plane.
 import { defaultK3sVersion, realReleases } from '../../fleet/k3s-artifacts.ts';
 import { variant } from '../../fleet/variants.ts';
 import { afterKilled, killedAt } from '../../up/killed-move.ts';
-import { type Lab, on } from '../../up/lab.ts';
+import { doorOn, type Lab, on, waitAtDoor } from '../../up/lab.ts';
 import { screenOf } from '../../up/shop.ts';
 import { describeExtras, describeFiles, makeOddFiles } from '../volumes/odd-files.ts';
-import { pods, storage, useVolumeCluster } from '../volumes/volume-cluster.ts';
+import { claims, pods, storage, useVolumeCluster } from '../volumes/volume-cluster.ts';
 import { slowly } from '../workloads/kubernetes/apps.ts';
 import type { Kubelets } from '../workloads/kubernetes/kubelets.ts';
 
@@ -24,7 +24,7 @@ describe.skipIf(controlPlaneNeeds() !== undefined || realReleases() !== undefine
     let lab: Lab;
     let api: ControlPlane;
     let kubelets: Kubelets;
-    const { directoryOf, nodeOf, entriesOn, operation, provision, deploy, expectReadyOn, shim } =
+    const { directoryOf, volumeOf, nodeOf, entriesOn, operation, provision, deploy, expectReadyOn, shim } =
       useVolumeCluster(
         { workload_timeout: 20, cluster_context: 'shop' },
         (started) => ({ lab, api, kubelets } = started),
@@ -45,6 +45,8 @@ describe.skipIf(controlPlaneNeeds() !== undefined || realReleases() !== undefine
     const restoring = () => `backup restore ${to} --identity ${key} --yes --confirm shop`;
     const save = (more = '', code = 0) => screenOf(lab, `${saving()}${more}`, code);
     const restore = (more = '', code = 0) => screenOf(lab, `${restoring()}${more}`, code);
+    const list = async (...more: string[]) =>
+      (await lab.cli.run(['backup', 'ls', to, ...more], { inventory: null, expect: 0 })).stdout;
     const backups = () => readdirSync(join(to, 'shop')).map((name) => join(to, 'shop', name));
     const inVolume = (claim: string, script: string, node = 'agent-1') =>
       on(lab, node, `cd ${directoryOf(claim)} || exit\n${script}`);
@@ -96,7 +98,7 @@ mv kind old-kind; echo now a file > kind; rm -r old-kind/gone; mv away.tmp away`
       await shim(
         'agent-1',
         'tar',
-        `case "$PWD $*" in *_log*' -v '*) mv away away.tmp; /usr/bin/tar "$@"; code=$?; ${changeFiles}; exit $code ;; esac; exec /usr/bin/tar "$@"`,
+        `case "$PWD $*" in *_log*' .') mv away away.tmp; /usr/bin/tar "$@"; code=$?; ${changeFiles}; exit $code ;; esac; exec /usr/bin/tar "$@"`,
       );
       const [least, pod] = [await count(), await podUid()];
       const screen = await save();
@@ -162,9 +164,7 @@ mv kind old-kind; echo now a file > kind; rm -r old-kind/gone; mv away.tmp away`
       running.kill('SIGKILL');
       await expectWriting(count);
       await expect.poll(() => entriesOn('agent-1'), slowly).not.toContain('fleet');
-      expect((await lab.cli.run(['backup', 'ls', to], { inventory: null, expect: 0 })).stdout).toMatch(
-        /STATE.*\nshop .* LACKS default\/data, default\/log .*\n$/,
-      );
+      expect(await list()).toMatch(/STATE.*\nshop .* LACKS default\/data, default\/log .*\n$/);
     });
 
     test('are not overwritten unasked, nor from a damaged file or with a wrong key', async () => {
@@ -175,7 +175,7 @@ mv kind old-kind; echo now a file > kind; rm -r old-kind/gone; mv away.tmp away`
       expect(await restore()).toContain('Nothing to restore');
       const file = join(backups()[0] ?? '', 'default_data.tar.age');
       const intact = readFileSync(file);
-      writeFileSync(file, Buffer.from(intact).fill(0, 5000, 5001));
+      writeFileSync(file, Buffer.from(intact).fill(0, 3000, 3004));
       expect(await restore(' --claim default/data', 1)).toMatch(
         /BACKUP_DAMAGED.*checksum.*nothing was changed/s,
       );
@@ -184,6 +184,7 @@ mv kind old-kind; echo now a file > kind; rm -r old-kind/gone; mv away.tmp away`
       expect(await restore(` --claim default/data --identity ${to}/other.txt`, 64)).toContain(
         'PASSPHRASE_WRONG',
       );
+      expect(await restore(` --check --identity ${to}/other.txt`, 64)).toContain('PASSPHRASE_WRONG');
       expect(await restore(' --claim data', 64)).toContain('Did you mean default/data?');
       expect(
         await screenOf(lab, `backup restore ${to} --identity ${key} --claim default/data --yes`, 64),
@@ -192,6 +193,126 @@ mv kind old-kind; echo now a file > kind; rm -r old-kind/gone; mv away.tmp away`
       const [, aside] =
         /kept until you delete it: agent-1: (\S+)/.exec(await restore(' --claim default/data')) ?? [];
       expect(await inVolume('data', `cat table ${aside}/table`)).toBe('rows\nnewer');
+    });
+
+    test('keep their last copy when their claim is deleted, and nothing else of its backup', async () => {
+      await provision('data');
+      await provision('log');
+      await save();
+      const [first = ''] = backups();
+      await api.send('DELETE', `${claims}/data`, {});
+      await expect.poll(async () => (await volumeOf('data')).status.phase, slowly).toMatch(/Released|Failed/);
+      const { stderr } = await lab.cli.run(`${saving()} --keep 1 --quiet`.split(' '), { expect: 0 });
+      expect(stderr).toMatch(
+        /^warning.*LAST_COPY_HELD.*default\/data is gone.*fleet backup restore \S+ --claim default\/data/s,
+      );
+      expect((await lab.cli.run(`${saving()} --keep 1 --quiet`.split(' '), { expect: 0 })).stderr).toBe('');
+      expect(backups()).toEqual([first, expect.any(String)]);
+      expect(readdirSync(first).filter((name) => name.startsWith('default'))).toEqual([
+        'default_data.tar.age',
+      ]);
+      const until = new Date(Date.now() + 90 * 86_400_000).toISOString().slice(0, 7);
+      expect(await list('-v')).toMatch(
+        new RegExp(
+          ` held .* complete .*default/data: [\\d.]+ kB, held until ${until}.*default/log: [\\d.]+ kB\\n`,
+          's',
+        ),
+      );
+      await lab.cli.run(['backup', 'verify', to, '--identity', key], { inventory: null, expect: 0 });
+    });
+
+    test('are named by status, save and restore if they have begun anew, until the user decides', async () => {
+      // `status` lists them, and only k3s defines them.
+      for (const [group, kind] of [
+        ['helm.cattle.io', 'HelmChart'],
+        ['k3s.cattle.io', 'Addon'],
+      ] as const) {
+        const plural = `${kind.toLowerCase()}s`;
+        const versions = [
+          { name: 'v1', served: true, storage: true, schema: { openAPIV3Schema: { type: 'object' } } },
+        ];
+        await api.send('POST', '/apis/apiextensions.k8s.io/v1/customresourcedefinitions', {
+          metadata: { name: `${plural}.${group}` },
+          spec: { group, scope: 'Namespaced', names: { kind, plural }, versions },
+        });
+      }
+      await provision('data');
+      await save();
+      const beginAnew = (disk: string) =>
+        on(
+          lab,
+          'agent-1',
+          `mv ${storage} ${storage}-${disk}; mkdir -p ${directoryOf('data')}; echo new > ${directoryOf('data')}/table`,
+        );
+      onTestFinished(async () => void (await on(lab, 'agent-1', `rm -rf ${storage}-*`)));
+      // The control plane of this cluster has no DNS, so `status` fails anyway.
+      const status = async () =>
+        /VOLUME_BEGUN_ANEW.*?default\/data/s.test((await lab.cli.run(['status'])).stderr);
+      await beginAnew('lost');
+      expect(await status()).toBe(true);
+      expect(await save(' --keep 1', 1)).toMatch(/VOLUME_BEGUN_ANEW.*default\/data.*BACKUP_INCOMPLETE/s);
+      expect(await restore('', 1)).toMatch(/VOLUME_BEGUN_ANEW.*--claim default\/data/s);
+      expect(await screenOf(lab, 'remove agent-1 --yes', 1)).toContain('VOLUME_BEGUN_ANEW');
+      await restore(' --claim default/data');
+      expect(await inVolume('data', 'cat table; touch table .')).toBe('rows');
+      expect(await status()).toBe(false);
+
+      await beginAnew('away');
+      expect(await save(' --claim data', 64)).toContain('Did you mean default/data?');
+      expect(await save(' --keep 1 --claim default/data')).toContain('LAST_COPY_HELD');
+      await on(lab, 'agent-1', `mv ${storage} ${storage}-small; cp -a ${storage}-small ${storage}`);
+      expect(await status()).toBe(false);
+      expect(await save(' --keep 1')).not.toContain('warning');
+    });
+
+    test('leave no process and no directory of a save whose connection was cut', variant, async () => {
+      await provision('data');
+      const left = () => on(lab, 'agent-1', `ls -A ${storage} | grep fleet; pgrep -x hangs; true`);
+      await on(lab, 'agent-1', 'cp /bin/sleep /opt/hangs');
+      for (const next of ['repair --yes', saving()]) {
+        await shim('agent-1', 'tar', 'case $* in *" .") exec /opt/hangs 600 ;; esac; exec /usr/bin/tar "$@"');
+        const running = lab.cli.start(saving().split(' '));
+        await expect.poll(left, slowly).toMatch(/fleet-backup.*\n\d+/);
+        await screenOf(lab, 'repair --yes');
+        // The node does not learn that the connection has ended.
+        const sessions = await on(lab, 'agent-1', `pgrep -f '^sshd: \\w+@notty' | xargs`);
+        await on(lab, 'agent-1', `kill -STOP ${sessions}; rm /usr/local/bin/tar`);
+        running.kill('SIGKILL');
+        await running.ended;
+        expect(await left()).toMatch(/fleet-backup.*\n\d+/);
+        await screenOf(lab, next);
+        expect(await left()).toBe('');
+        await on(lab, 'agent-1', `kill -KILL ${sessions}`);
+      }
+      expect(backups()).toHaveLength(1);
+    });
+
+    test('are saved by one run at a time, which the other names', async () => {
+      await provision('data');
+      const door = await doorOn(lab, 'agent-1');
+      await shim('agent-1', 'tar', `case $* in *" .") ${waitAtDoor} ;; esac; exec /usr/bin/tar "$@"`);
+      const first = lab.cli.start(saving().split(' '));
+      await first.untilSaid(/saving the claim/);
+      const second = lab.cli.start(saving().split(' '));
+      await second.untilSaid(new RegExp(`waiting for up to 10m for another save: .* process ${first.pid} `));
+      await door.open();
+      expect([(await first.ended).code, (await second.ended).code]).toEqual([0, 0]);
+      expect(backups()).toHaveLength(2);
+    });
+
+    test('are not finished by a save that has slept while another took over', variant, async () => {
+      await provision('data');
+      const door = await doorOn(lab, 'agent-1');
+      await shim('agent-1', 'tar', `case $* in *" .") ${waitAtDoor} ;; esac; exec /usr/bin/tar "$@"`);
+      const first = lab.cli.start(saving().split(' '));
+      await first.untilSaid(/saving the claim/);
+      first.kill('SIGSTOP');
+      await door.open();
+      await on(lab, 'server-1', `sed -i 's/^[0-9]*/1/' /run/fleet/backup-lock`);
+      await save();
+      first.kill('SIGCONT');
+      expect(await first.ended).toMatchObject({ code: 1, stderr: expect.stringContaining('LOCK_LOST') });
+      expect(backups()).toHaveLength(1);
     });
 
     test('keep a link to a disk that is not mounted', variant, async () => {
@@ -256,18 +377,17 @@ mv kind old-kind; echo now a file > kind; rm -r old-kind/gone; mv away.tmp away`
       const [first] = backups();
       await save(' --keep 1 -e backup_exclude=default/d*');
       expect(await save(' --keep 1 -e backup_exclude=default/d*')).toMatch(
-        /Left out by backup_exclude: default\/data.*Deleted 1 older backup.*Kept/s,
+        /Left out by backup_exclude: default\/data.*Deleted 1 older backup/s,
       );
       expect(backups()).toEqual([first, expect.any(String)]);
       await on(lab, 'agent-1', `rm -r ${directoryOf('data')}`);
       expect(await save(' --keep 1', 1)).toMatch(/VOLUME_DATA_MISSING.*fleet backup restore/s);
-      expect(backups()).toHaveLength(3);
+      expect(backups()).toEqual([first, expect.any(String)]);
+      expect(await list()).toMatch(/default\/data: .*, held until the claim has a newer copy/);
       await restore();
       expect(await inVolume('data', 'cat table')).toBe('rows');
-      await on(lab, 'agent-1', 'touch -d 2020-01-01 /etc/rancher/node/password');
-      await save(' --keep 1');
-      await save(' --keep 1');
-      expect(backups()).toEqual([first, expect.any(String), expect.any(String)]);
+      expect(await save(' --keep 1')).not.toContain('warning');
+      expect(backups()).toEqual([first, expect.any(String)]);
       rmSync(first ?? '', { recursive: true });
       await provision('later');
       await on(lab, 'agent-1', `rm -r ${directoryOf('later')} ${directoryOf('log')}`);

@@ -53,7 +53,7 @@ test('the snapshots that a restore has unpacked are deleted', () => {
 test('volumes and snapshots outside of the data directory stay, and are named', () => {
   const kept = ['/mnt/backup/etcd-snapshot-s1-1763682000', '/mnt/volumes/pvc-1_shop_data/table'];
   const { plan, left } = removed(
-    `put ${kept.join(' ')} ${data}/server/db/snapshots/nightly-s1-1763682000 ${data}/storage/pvc-2_shop_old/table`,
+    `put ${kept.join(' ')} ${data}/server/db/snapshots/nightly-s1-1763682000 ${data}/storage/pvc-2_shop_old/table ${data}/storage/.fleet-backup-Xy12ab/0.log`,
     files('/mnt /var/lib'),
     {
       named: [

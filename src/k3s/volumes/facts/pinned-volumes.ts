@@ -14,6 +14,8 @@ import {
 export interface PinnedVolume {
   readonly name: string;
   readonly uid: string;
+  /** A move creates it again. */
+  readonly createdAt?: string | undefined;
   /** `namespace/name`; empty if it was never bound. */
   readonly claim: string;
   /** `undefined` until the claim is bound. */
@@ -55,6 +57,7 @@ function pinnedVolumeOf(object: VolumeObject): PinnedVolume | undefined {
   return {
     name: metadata.name,
     uid: metadata.uid,
+    createdAt: metadata.creationTimestamp,
     claim: claimRef?.namespace && claimRef.name ? `${claimRef.namespace}/${claimRef.name}` : '',
     claimUid: claimRef?.uid,
     capacity: capacity?.storage ?? '',
