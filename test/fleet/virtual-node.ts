@@ -143,6 +143,11 @@ export class VirtualNode implements AsyncDisposable {
     );
   }
 
+  /** With `beside`, this machine reaches it. */
+  get address(): string {
+    return this.#machine.address;
+  }
+
   /** The arguments with which the system's ssh reaches the node. */
   sshArguments(user: NodeUser = 'root'): string[] {
     return [...sshOptions(this), '-p', String(this.#machine.port), `${user}@${this.#machine.host}`];

@@ -35,16 +35,36 @@ spec:
         volumeMounts: [{name: data, mountPath: /data}]
       volumes: [{name: data, persistentVolumeClaim: {claimName: notes}}]`;
 
-/** Writes the manifests of the namespace `shop`, and a key. @returns the variables for the inventory, and the flags for that key */
-export async function prepareBank({ directory }: FakeFleet, config = '') {
+/**
+ * Writes the manifests of the namespace `shop`, and a key.
+ * @param database its `volumeType`, and whether it has a liveness probe
+ * @returns the variables for the inventory, and the flags for that key
+ */
+export async function prepareBank(
+  { directory }: Pick<FakeFleet, 'directory'>,
+  config = '',
+  { volumeType = 'local', isProbed = true } = {},
+) {
   const objects = parseAllDocuments(`${postgresManifest}---${notes}`).map((one) => one.toJS());
   for (const { metadata } of objects) metadata.namespace = 'shop';
-  objects[0].spec.template.spec.containers[0].livenessProbe = {
-    exec: { command: ['sh', '-c', ':'] },
-    periodSeconds: 3,
-    timeoutSeconds: 2,
-    failureThreshold: 4,
-  };
+  if (isProbed)
+    objects[0].spec.template.spec.containers[0].livenessProbe = {
+      exec: { command: ['sh', '-c', ':'] },
+      periodSeconds: 3,
+      timeoutSeconds: 2,
+      failureThreshold: 4,
+    };
+  objects[0].spec.volumeClaimTemplates[0].metadata.annotations = { volumeType };
+  // As the official image does, for a directory that the kubelet has created.
+  const { volumeMounts } = objects[0].spec.template.spec.containers[0];
+  objects[0].spec.template.spec.initContainers = [
+    {
+      name: 'chown',
+      image: busybox,
+      command: ['chown', '999', '/data'],
+      volumeMounts: structuredClone(volumeMounts),
+    },
+  ];
   const namespace = { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'shop' } };
   const [manifest, image, key] = ['shop.yaml', 'postgres.tar', 'key.txt'].map((name) =>
     join(directory, name),

@@ -10,6 +10,8 @@ import { imageArchive } from '../fleet/image-archives.ts';
 import { provideProgram } from '../fleet/machine.ts';
 import type { FakeNode } from '../fleet/nodes.ts';
 
+type Reachable = Pick<FakeNode, 'address'>;
+
 const home = '/usr/lib/postgresql/15';
 const image = 'docker.io/library/postgres:debian';
 const nodePort = 30432;
@@ -69,31 +71,31 @@ metadata: {name: db}
 spec: {type: NodePort, selector: {app: db}, ports: [{port: 5432, nodePort: ${nodePort}}]}
 `;
 
-function connectionTo({ address }: FakeNode): string {
+function connectionTo({ address }: Reachable): string {
   return `host=${address} port=${nodePort} user=postgres connect_timeout=3 tcp_user_timeout=5000`;
 }
 
-function psqlArguments(via: FakeNode): string[] {
+function psqlArguments(via: Reachable): string[] {
   return ['--no-psqlrc', '--quiet', '--no-align', '--tuples-only', connectionTo(via)];
 }
 
-export function query(via: FakeNode, sql: string): string {
+export function query(via: Reachable, sql: string): string {
   return execFileSync('psql', [...psqlArguments(via), '-c', sql], { encoding: 'utf8', stdio: 'pipe' }).trim();
 }
 
 /** pgbench, whose transfers keep four sums equal. A scale of 1 has 15 MB. */
 export const bank = {
-  async create(via: FakeNode, scale: number): Promise<void> {
+  async create(via: Reachable, scale: number): Promise<void> {
     await promisify(execFile)('pgbench', ['-i', '-I', 'dtGp', '-s', String(scale), connectionTo(via)]);
   },
   /** Ends by itself if the connection does. */
-  transfer(via: FakeNode): ChildProcess {
-    return spawn('pgbench', ['-n', '-c', '2', '-R', '400', '-T', '7200', connectionTo(via)], {
+  transfer(via: Reachable, perSecond = 400): ChildProcess {
+    return spawn('pgbench', ['-n', '-c', '2', '-R', String(perSecond), '-T', '7200', connectionTo(via)], {
       stdio: 'ignore',
     });
   },
   /** @returns the number of transfers @throws unless the sums are equal, and the index has every account */
-  audit(via: FakeNode): number {
+  audit(via: Reachable): number {
     const sums = Object.entries({
       accounts: 'abalance',
       tellers: 'tbalance',
@@ -118,7 +120,7 @@ export class RowWriter {
   #isStopped = false;
   readonly #ended = this.#write();
 
-  constructor(private readonly via: FakeNode) {}
+  constructor(private readonly via: Reachable) {}
 
   async #write(): Promise<void> {
     for (await pause(0); !this.#isStopped; await pause(500)) {
