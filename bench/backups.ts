@@ -12,7 +12,10 @@ import { runningCluster } from './running-cluster.ts';
 import { contents, statefulSet } from './volume-moves.ts';
 import type { Workbench } from './workbench.ts';
 
-type Round = Record<'age' | 'out' | 'in' | 'save' | 'restore' | 'inPlace' | 'saveRss' | 'restoreRss', number>;
+type Round = Record<
+  'age' | 'out' | 'in' | 'save' | 'verify' | 'restore' | 'inPlace' | 'saveRss' | 'verifyRss' | 'restoreRss',
+  number
+>;
 
 /** Returns Markdown. */
 export async function backups(workbench: Workbench, rounds: number): Promise<string> {
@@ -33,7 +36,8 @@ export async function backups(workbench: Workbench, rounds: number): Promise<str
   );
   await writeFile(key, identity);
   const fleet = async (...args: string[]) => {
-    const argv = ['node', workbench.packed.entry, 'backup', ...args, '-i', nodes.inventoryPath] as const;
+    const inventory = args[0] === 'verify' ? [] : ['-i', nodes.inventoryPath];
+    const argv = ['node', workbench.packed.entry, 'backup', ...args, ...inventory] as const;
     const reading = await measure({ argv, cwd: nodes.directory }, { sampleMemory: true });
     if (reading.code !== 0) throw new Error(reading.stderr);
     return reading;
@@ -51,7 +55,9 @@ export async function backups(workbench: Workbench, rounds: number): Promise<str
     // ext4 avoids inodes that were just deleted, which would slow down the next copy.
     const tidy = `find ${scratch}.* ${storage}/*.before-* -size +1M -delete; sync; true`;
     await onAgent(tidy);
-    const saved = await fleet('save', '--to', to, '--recipient', recipient, '--keep', '1');
+    await rm(to, { recursive: true, force: true });
+    const saved = await fleet('save', '--to', to, '--recipient', recipient, '--init');
+    const verified = await fleet('verify', to, '--identity', key);
     const begun = Date.now();
     const restored = await fleet(
       'restore',
@@ -67,8 +73,9 @@ export async function backups(workbench: Workbench, rounds: number): Promise<str
     // The rename of the copy is the last change of its parent.
     const inPlace = Number(await onAgent(`stat -c %.3Y ${storage}`)) * 1000 - begun;
     await onAgent(tidy);
-    const [saveRss = 0, restoreRss = 0] = [saved.peakRss, restored.peakRss];
-    return { age, out, in: into, save: saved.wallMs, restore: restored.wallMs, inPlace, saveRss, restoreRss };
+    const [saveRss = 0, verifyRss = 0, restoreRss = 0] = [saved.peakRss, verified.peakRss, restored.peakRss];
+    const times = { save: saved.wallMs, verify: verified.wallMs, restore: restored.wallMs, inPlace };
+    return { age, out, in: into, ...times, saveRss, verifyRss, restoreRss };
   };
   const rows: string[][] = [];
   for (const [name, fill] of Object.entries(contents)) {
@@ -78,16 +85,17 @@ export async function backups(workbench: Workbench, rounds: number): Promise<str
     const of = (figure: keyof Round): number[] => all.map((round) => round[figure]);
     const beside = (figure: keyof Round, peer: keyof Round): string =>
       `${seconds(of(figure))}; ${digits(median(of(figure)) / Math.max(median(of(peer)), median(of('age'))))}`;
-    const memory = (['saveRss', 'restoreRss'] as const).map((figure) =>
+    const memory = (['saveRss', 'verifyRss', 'restoreRss'] as const).map((figure) =>
       digits(Math.max(...of(figure)) / 1e6),
     );
     rows.push([
       name,
       ...(['age', 'out', 'in'] as const).map((figure) => seconds(of(figure))),
       beside('save', 'out'),
+      `${seconds(of('verify'))}; ${digits(median(of('verify')) / median(of('inPlace')))} of the restore`,
       beside('inPlace', 'in'),
       beside('restore', 'in'),
-      `${memory.join(' and ')} MB`,
+      `${memory.join(', ')} MB`,
     ]);
   }
   const head = [
@@ -96,6 +104,7 @@ export async function backups(workbench: Workbench, rounds: number): Promise<str
     'ssh tar -c',
     'ssh tar -x',
     'save',
+    'verify',
     'restore, in place',
     'its pod runs',
     'peak memory',
