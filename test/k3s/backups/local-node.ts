@@ -50,6 +50,7 @@ export async function localNode(tar: Tar): Promise<LocalNode> {
   // In its messages, tar has the name by which it was started.
   const gnu = tar === 'BusyBox' ? undefined : `PATH=${await gnuTars[tar].provide()} exec tar "$@"`;
   for (const path of [join(bin, 'tar'), join(dataFolder, 'tar')]) write(path, gnu ?? busybox);
+  if (gnu === undefined) write(join(bin, 'awk'), 'exec busybox awk "$@"');
   const env = { PATH: `${bin}:${process.env.PATH}` };
   const runBeside: HostSession['runBeside'] = async (script, { stdin = '', onStdout }) => {
     const child = spawn('sh', ['-c', script.text], { env });
