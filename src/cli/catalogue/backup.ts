@@ -4,80 +4,69 @@ import { identity, passphraseFile, recipient } from './snapshot.ts';
 
 const path = {
   name: '<path>',
-  description: 'A backup, or the directory that `save` has got with --to.',
+  description: 'A backup, or a directory with some.',
   completes: 'folder',
 } as const satisfies Argument;
 
 const subcommands = [
   {
     name: 'save',
-    summary: 'Copy the datastore and all local-path volumes to this machine, encrypted',
+    summary: 'Copy the datastore and all local-path volumes here, encrypted',
     details:
-      'Pods that write are paused for a moment, and none restarts. It waits up to ten minutes for another run or save. The exit code is 1 if a volume is missing. Warnings are shown with --quiet too.',
+      'Pods that write pause briefly, and none restarts. It fails if a volume is missing. --quiet keeps warnings.',
     groups: changeClusterGroups,
     flags: [
       {
         flags: '--to <folder>',
-        description: 'The target directory, which gets one for each cluster. Required.',
+        description: 'The target, which gets a directory per cluster. Required.',
         completes: 'folder',
       },
       recipient,
       passphraseFile,
       {
         flags: '--keep <count>',
-        description:
-          'Delete all but this many backups. The last copy of a volume stays, and for 90 days after it has gone.',
+        description: 'Delete all but this many, except for the last copy of a volume.',
       },
       {
         flags: '--claim <namespace/name>',
-        description: 'Accept the new content of this claim, which has lost that of its last backup.',
+        description: 'Save this claim although it has begun anew.',
         repeatable: true,
       },
       {
         flags: '--init',
-        description: 'Begin anew in a directory whose backups are gone, such as a new disk at the same path.',
+        description: 'Begin anew in a directory whose backups are gone.',
       },
     ],
     usual: ['inventory', 'to', 'recipient', 'keep', 'all'],
     without: ['limit'],
     examples: [
       ['Save with a passphrase', 'fleet backup save --to /backup'],
-      [
-        'Save every night, without a secret',
-        'fleet backup save --to /backup --recipient "$PUBLIC_KEY" --keep 7',
-      ],
+      ['Save without a secret', 'fleet backup save --to /backup --recipient "$PUBLIC_KEY" --keep 7'],
     ],
   },
   {
     name: 'ls',
-    summary: 'List the backups in a directory, without the key and without the cluster',
+    summary: 'List the backups in a directory, without key or cluster',
     arguments: [path],
     groups: ['output'],
     usual: ['output'],
-    examples: [
-      ['Show their times, sizes and what they lack', 'fleet backup ls /backup'],
-      ['Show each claim with its size', 'fleet backup ls /backup -v'],
-    ],
+    examples: [['Show each with its claims', 'fleet backup ls /backup -v']],
   },
   {
     name: 'verify',
-    summary: 'Prove that backups can be restored, without the cluster',
-    details:
-      'Without a key it checks sizes and checksums. With the key it also reads every file as a restore would, and writes nothing to a disk. The exit code is 1 if a claim would not come back.',
+    summary: 'Prove that backups can be restored',
+    details: 'Without a key it checks only sizes and checksums.',
     arguments: [path],
     groups: ['output'],
     flags: [identity, passphraseFile],
     usual: ['identity'],
-    examples: [
-      ['Check the checksums of all backups', 'fleet backup verify /backup'],
-      ['Test the key and the content too', 'fleet backup verify /backup --identity key.txt'],
-    ],
+    examples: [['Read all files', 'fleet backup verify /backup --identity key.txt']],
   },
   {
     name: 'restore',
     summary: 'Bring back what is lost: the cluster, its empty machines, or volumes',
     details:
-      'Shows a plan and prompts for the cluster name. A cluster that lives is not reset, and a volume with data stays. Run it again after an interruption.',
+      'Shows a plan and asks for the cluster name. A living cluster is not reset, and a volume with data stays. After an interruption, run it again.',
     arguments: [path],
     groups: changeGroups,
     flags: [
@@ -85,8 +74,7 @@ const subcommands = [
       passphraseFile,
       {
         flags: '--gone <host>',
-        description:
-          'A host that is permanently lost; its node is removed, and its volumes come to other nodes.',
+        description: 'A host that is lost for good: its node goes, and other nodes get its volumes.',
         hosts: 'names',
       },
       {
@@ -100,10 +88,7 @@ const subcommands = [
     without: ['limit'],
     examples: [
       ['After the loss of any disk', 'fleet backup restore /backup --identity key.txt'],
-      [
-        'Take one claim back to last night',
-        'fleet backup restore /backup --identity key.txt --claim shop/data-db-0',
-      ],
+      ['Take one claim back', 'fleet backup restore /backup --identity key.txt --claim shop/data-db-0'],
     ],
   },
 ] as const satisfies readonly CatalogueEntry[];

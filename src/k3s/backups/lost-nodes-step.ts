@@ -16,7 +16,7 @@ export const k3sLostNodesStep = k3sStep({
   name: 'k3s_lost_nodes',
   nodeEffect: 'live',
   summary:
-    'The cluster has no Node of the machines that `fleet backup restore` has found lost, and controllers replace their pods.',
+    'The cluster has no Node of a lost machine. `fleet backup restore` finds these machines, and controllers replace their pods.',
   does: hostless('delete the Nodes of lost machines'),
   args: argumentsOf([], {}),
   examples: ['- k3s_lost_nodes:\n'],

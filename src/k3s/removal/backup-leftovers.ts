@@ -19,7 +19,8 @@ interface Observed {
 export const k3sBackupLeftoversStep = k3sStep<typeof args, Observed>({
   name: 'k3s_backup_leftovers',
   nodeEffect: 'live',
-  summary: 'The node has no process and no directory of a `fleet backup save` that has ended.',
+  summary:
+    'Cleans up after a backup: ends the processes of a `fleet backup save` that was cut off, and deletes its directories.',
   does: 'clean up after an interrupted backup',
   args,
   examples: ['- k3s_backup_leftovers:\n'],
