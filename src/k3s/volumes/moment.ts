@@ -64,9 +64,9 @@ export function firstPassScript(moment: Moment, index: number): ShellScript {
   return sh`${inWorkFolder(work)}
 ${withBundledTar(moment)}
 { ${packScript({ dataFolder, path: paths[index] ?? '' }, isGnu)}; } 2> ${log}; code=$?
-said=$(grep -Ev ${racingMessages} ${log} | grep '^tar: ' | head -n 1)
-[ -z "$said" ] && [ "$code" -le 2 ] && { [ "$code" = 0 ] || grep -q '^tar: ' ${log}; } && exit
-printf '%s\\n' "\${said:-$(tail -n 1 ${log})}" >&2; exit 1`;
+said=$(grep -Ev ${racingMessages} ${log} | head -n 1)
+[ -z "$said" ] && [ "$code" -le 2 ] && exit
+printf '%s\\n' "\${said:-tar has ended with status $code}" >&2; exit 1`;
 }
 
 /** An entry of the first pass, as the control node has seen it arrive. */
