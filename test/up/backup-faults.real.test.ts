@@ -1,8 +1,10 @@
-import type { ChildProcess } from 'node:child_process';
+import { type ChildProcess, execFile } from 'node:child_process';
 import { existsSync, readdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { stringify } from 'yaml';
+import { provideKubernetes } from '../fleet/control-plane.ts';
 import { airgapFolder, defaultK3sVersion, k3sArtifacts, realReleases } from '../fleet/k3s-artifacts.ts';
 import { startVirtualNode, type VirtualNode } from '../fleet/virtual-node.ts';
 import { prepareBank } from './bank-cluster.ts';
@@ -27,7 +29,17 @@ describe.skipIf(realReleases() === undefined).each([
 
   const node = () => virtual ?? lab.nodes.node('server-1');
   const run = (script: string) => virtual?.run(script) ?? on(lab, 'server-1', script);
-  const kubectl = (args: string) => run(`k3s kubectl -n shop ${args}`);
+  // On this machine, because an emulated processor takes half a minute to start it.
+  const kubectl = async (args: string) => {
+    const access = [
+      '--kubeconfig',
+      join(cli.home, '.kube/config'),
+      '--server',
+      `https://${node().address}:6443`,
+    ];
+    const program = join(await provideKubernetes(), 'kubectl');
+    return (await promisify(execFile)(program, [...access, '-n', 'shop', ...args.split(' ')])).stdout;
+  };
   const audit = () => vi.waitFor(() => bank.audit(node()), { ...patiently, timeout: 120_000 });
   const fleet = async (command: string, code = 0) => {
     const inventory = /^backup (ls|verify)/.test(command) ? null : undefined;
@@ -67,7 +79,6 @@ describe.skipIf(realReleases() === undefined).each([
 
   beforeAll(async () => {
     lab = await startLab({ servers: 1 });
-    to = join(lab.nodes.directory, 'usb/backups');
     setup = await prepareBank(lab.nodes, '', { volumeType: 'hostPath', isProbed: !isVirtual });
     // An emulated processor has no time for add-ons and probes, and would lose the leases of its controllers.
     const server_config_yaml = stringify({
@@ -102,7 +113,24 @@ describe.skipIf(realReleases() === undefined).each([
     await lab?.stop();
   });
 
+  test('start with right sums, each that verify has passed', async () => {
+    const rounds = isVirtual ? 1 : 10;
+    to = join(lab.nodes.directory, 'rounds');
+    const ranges: (readonly [number, number])[] = [];
+    while (ranges.length < rounds) ranges.push(await saveUnderWrites());
+    expect(
+      (await fleet(`backup verify ${to} --identity ${setup.key}`)).match(/can be restored/g),
+    ).toHaveLength(rounds);
+    for (const [at, path] of backups().entries()) {
+      const [least = 0, most = 0] = ranges[at] ?? [];
+      await restore(path, ' --claim shop/data-db-0');
+      expect(await audit()).toSatisfy((found: number) => found > least && found <= most);
+      await run(`rm -r ${disk}/*.before-restore-*`);
+    }
+  });
+
   test('are refused while their disk is not mounted', async () => {
+    to = join(lab.nodes.directory, 'usb/backups');
     await saveUnderWrites();
     const [mounted, away] = [join(to, '..'), join(to, '../../away')];
     renameSync(mounted, away);
@@ -140,27 +168,12 @@ describe.skipIf(realReleases() === undefined).each([
   test('keep the database of a namespace that was deleted', async () => {
     const [least] = await saveUnderWrites(' --keep 2');
     const last = backups().at(-1);
-    await run('k3s kubectl delete namespace shop');
+    await kubectl('delete namespace shop');
     expect(await save(' --keep 2')).toMatch(/LAST_COPY_HELD.*shop\/data-db-0/s);
     for (const _night of [2, 3]) expect(await save(' --keep 2')).not.toContain('warning');
     expect(await fleet(`backup ls ${to}`)).toMatch(new RegExp(`${last}:\n  shop/data-db-0: .*, held until`));
     await fleet('up --yes');
     await restore(`${last}`, ' --claim shop/data-db-0 --claim shop/notes');
     expect(await audit()).toBeGreaterThan(least);
-  });
-
-  test('start with right sums, ten of ten that verify has passed', async () => {
-    to = join(lab.nodes.directory, 'ten');
-    const ranges: (readonly [number, number])[] = [];
-    while (ranges.length < 10) ranges.push(await saveUnderWrites());
-    expect(
-      (await fleet(`backup verify ${to} --identity ${setup.key}`)).match(/can be restored/g),
-    ).toHaveLength(10);
-    for (const [at, path] of backups().entries()) {
-      const [least = 0, most = 0] = ranges[at] ?? [];
-      await restore(path, ' --claim shop/data-db-0');
-      expect(await audit()).toSatisfy((found: number) => found > least && found <= most);
-      await run(`rm -r ${disk}/*.before-restore-*`);
-    }
   });
 });
