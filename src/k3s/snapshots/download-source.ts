@@ -46,7 +46,8 @@ export function readSource<Result>(
     session
       .runBeside(read, { deadlineMs, onStdout: (chunk) => writeChunk(received, chunk) })
       .finally(() => received.end()),
-    consume(received),
+    // Otherwise nobody would take the rest of the output, nor the error of a chunk that comes after its end.
+    consume(received).finally(() => received.destroy()),
   ]);
 }
 
