@@ -2,7 +2,7 @@ import { type ChildProcess, execFile } from 'node:child_process';
 import { existsSync, readdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
 import { stringify } from 'yaml';
 import { provideKubernetes } from '../fleet/control-plane.ts';
 import { airgapFolder, defaultK3sVersion, k3sArtifacts, realReleases } from '../fleet/k3s-artifacts.ts';
@@ -107,6 +107,10 @@ describe.skipIf(realReleases() === undefined).each([
       expect(await run('ls -d /sys/fs/cgroup/kubepods.slice/*/*-pod*.slice/cgroup.freeze')).not.toBe('');
   });
 
+  beforeEach(() => {
+    to = join(lab.nodes.directory, 'usb/backups');
+  });
+
   afterAll(async () => {
     transfers?.kill();
     await virtual?.stop();
@@ -130,7 +134,6 @@ describe.skipIf(realReleases() === undefined).each([
   });
 
   test('are refused while their disk is not mounted', async () => {
-    to = join(lab.nodes.directory, 'usb/backups');
     await saveUnderWrites();
     const [mounted, away] = [join(to, '..'), join(to, '../../away')];
     renameSync(mounted, away);
