@@ -125,8 +125,7 @@ async function fetchFirstPass(source: Source, moment: Moment): Promise<BackupFil
   };
   async function* checked(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
     for await (const chunk of check.archive(chunks, onMember)) {
-      // After a failure of the target, the encryption still reads ahead.
-      if (lines !== '' && arrived.writable) await writeChunk(arrived, Buffer.from(lines, 'latin1'));
+      if (lines !== '') await writeChunk(arrived, Buffer.from(lines, 'latin1'));
       lines = '';
       yield chunk;
     }

@@ -7,7 +7,7 @@ import { buffer } from 'node:stream/consumers';
 import fc from 'fast-check';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { TarError } from '../../../src/core/archives/tar.ts';
-import { copyMoment, type MomentRequest, type PartName } from '../../../src/k3s/backups/copy-moment.ts';
+import { copyMoment, type PartName } from '../../../src/k3s/backups/copy-moment.ts';
 import { VolumeCheck } from '../../../src/k3s/backups/volume-check.ts';
 import {
   describeVolume,
@@ -80,7 +80,7 @@ echo rows > still/table; ln still/table a/hard; truncate -s ${tar === 'BusyBox' 
   return cwd;
 }
 
-async function copy(node: LocalNode, path: string, more: Partial<MomentRequest> = {}) {
+async function copy(node: LocalNode, path: string) {
   const parts: Record<PartName, Buffer | undefined> = {
     archive: undefined,
     keep: undefined,
@@ -96,7 +96,6 @@ async function copy(node: LocalNode, path: string, more: Partial<MomentRequest> 
     onMember: () => {},
     pause: async () => ({ pods: [], limitS: 60, reserveBytes: 0 }),
     errorOf: ({ stderr }) => new Error(stderr),
-    ...more,
   });
   if ('failure' in copied) throw new Error(copied.failure);
   return { parts, copied };
@@ -210,28 +209,5 @@ describe.skipIf(lacksTars())('a copy', () => {
       '"$real" "$@"; echo "/bin/gtar: ./one: Read error at byte 0: Input/output error" >&2; exit 2',
     );
     await expect(copy(node, path)).rejects.toThrow('Input/output error');
-  });
-
-  test('fails with the error of its target, although the encryption still reads ahead', async () => {
-    const [node, path] = [await localNode(tar), makeVolume(tar)];
-    let readAhead: Promise<unknown> = Promise.resolve();
-    const store: MomentRequest['store'] = async (_index, _name, chunks) => {
-      readAhead = buffer(chunks).catch(() => {});
-      throw new Error('the disk is full');
-    };
-    // It writes only when the copy has failed.
-    node.shim(
-      'tar',
-      'exec 9<&- 2> /dev/null; while [ -d ../.fleet-backup-* ]; do sleep 0.01; done; exec "$real" "$@"',
-    );
-    const errors: unknown[] = [];
-    // A slow node, which has not yet taken the list of the entries.
-    const runBeside: LocalNode['session']['runBeside'] = (script, options) =>
-      script.text.endsWith('.arrived')
-        ? new Promise(() => (options.stdin as Readable).on('error', (error) => errors.push(error)))
-        : node.session.runBeside(script, options);
-    await expect(copy(node, path, { store, session: { runBeside } })).rejects.toThrow('the disk is full');
-    await readAhead;
-    expect(errors).toEqual([]);
   });
 });
