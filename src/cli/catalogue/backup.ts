@@ -41,7 +41,7 @@ const subcommands = [
     without: ['limit'],
     examples: [
       ['Save with a passphrase', 'fleet backup save --to /backup'],
-      ['Save without a secret', 'fleet backup save --to /backup --recipient "$PUBLIC_KEY" --keep 7'],
+      ['Save with a public key', 'fleet backup save --to /backup --recipient "$PUBLIC_KEY" --keep 7'],
     ],
   },
   {

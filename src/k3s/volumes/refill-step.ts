@@ -48,7 +48,7 @@ export const k3sVolumesRefilledStep = k3sStep<typeof args, Observed>({
   name: 'k3s_volumes_refilled',
   nodeEffect: 'live',
   summary:
-    'Local volumes have the content of a backup. Those that belong together are bound to the node that has it. Their pods start anew.',
+    'Local volumes have the content of a backup. They are restored together, and bound to the node that has that content. Their pods start anew.',
   does: hostless('put back local volumes'),
   args,
   examples: ['- k3s_volumes_refilled: {volume: pvc-1f0c}\n'],
