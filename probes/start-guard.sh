@@ -2,7 +2,7 @@
 # Written by fleet. The service of a k3s server runs this script before each start. Exit code 78 stops the start, and any other lets it
 # continue. It stops k3s only if the record beside it says that
 # - a restore or a rollback is replacing the data or the binary of this server, or
-# - this server had a database, and k3s would now begin a cluster without it.
+# - this server had a database, and k3s would now begin a cluster without it, or start on an old copy beneath its mount point.
 # Whatever it cannot read or understand lets k3s start.
 # $1: the arguments of k3s. Default: those of k3s.service.
 
@@ -17,6 +17,8 @@ refuse() {
   printf 'time="%s" level=fatal msg="fleet-guard: %s To start anyway, delete %s."\n' "$(date -u +%Y-%m-%dT%H:%M:%SZ)" "$1" "$record" >&2
   exit 78
 }
+
+mount_points() { cut -d ' ' -f 5 /proc/self/mountinfo | sed 's/\\040/ /g'; }
 
 is_newer() { [ -n "$(find -L "$1" -newer "$2")" ]; }
 
@@ -87,7 +89,16 @@ case $data in
   '') case $arguments$settings in *data-dir*) exit 0 ;; esac; data=/var/lib/rancher/k3s ;;
   *[\$%]* | [!/]*) exit 0 ;;
 esac
-has_database "$data" && exit 0
+mount=$(field mount)
+# As isBeneathRecordedMount in fleet. The directory is entered first, because that triggers an automount.
+if has_database "$data"; then
+  place=$(cd -P "$data/server/db" 2> /dev/null && { cd -P etcd 2> /dev/null; pwd; })/
+  case $place in "${mount:-/}"/*) ;; *) exit 0 ;; esac
+  mount_points | { while IFS= read -r point; do
+    case $point/ in "$mount"/*) case $place in "$point"/*) exit 0 ;; esac ;; esac
+  done; exit 1; } || refuse "the disk of the database is not mounted at $mount, and k3s would start on an old copy beneath it. Mount it, and start k3s."
+  exit 0
+fi
 # The arguments are unknown or come from a variable, or the settings have the recorded directory in a form that was misread.
 case $arguments in *" server "*) ;; *) exit 0 ;; esac
 case $arguments in *\$* | *--cluster-reset* | *" --disable-etcd "*) exit 0 ;; esac
@@ -103,8 +114,7 @@ if [ -e "$db/etcd/tombstone" ]; then problem="this server was removed from etcd,
 elif [ -d "$wal" ]; then problem="$wal has no write-ahead log"
 else problem="the database in $db is missing"; fi
 
-mount=$(field mount)
-cut -d ' ' -f 5 /proc/self/mountinfo | sed 's/\\040/ /g' | grep -qxF "${mount:-/}" || [ "${mount:-/}" = / ] ||
+mount_points | grep -qxF "${mount:-/}" || [ "${mount:-/}" = / ] ||
   refuse "$problem, and k3s would create one on another disk. Its disk is not mounted at $mount. Mount it, and start k3s."
 
 # A server that joins gets the data of the others. Without a token k3s ignores the address (assignManagedDriver in pkg/cluster).

@@ -56,6 +56,8 @@ const disks: readonly (readonly [string, Disk, string, RegExp | undefined])[] = 
   ['only the name of a member', { files: { 'DB/etcd/name': 's1' } }, 'missing blank', isMissing],
   ['disable-etcd turned off', { args: 'server --disable-etcd=false' }, 'missing blank', isMissing],
   ['no disk', { server: onSsd }, 'unmounted blank', /not mounted at \/mnt\/ssd\. Mount it/],
+  ['no disk, and an old copy beneath it', { server: { mount: 'DATA' }, files: wal }, 'unmounted etcd', /not mounted at .*my data, and k3s would start on an old copy/],
+  ['no disk, and its data in another place', { server: onSsd, files: wal }, 'current etcd', starts],
   ['no disk, and a server to join', { server: onSsd, files: address, env }, 'unmounted blank', /not mounted/],
 
   ['a tombstone', { files: tombstone }, 'removed blank', isRemoved],

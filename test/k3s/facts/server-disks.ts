@@ -36,7 +36,8 @@ export function makeDisk({ server, record = (text) => text, files, args = 'serve
     OTHER: `${root}/other`,
   };
   const placed = (text: string): string => text.replace(/\b(DATA|DB|OTHER)\b/g, (name) => places[name] ?? '');
-  const text = JSON.stringify(recordedServer('s1', {}, { dataDirectory, ...server }).record, undefined, 2);
+  const own = { dataDirectory, ...server, ...(server?.mount && { mount: placed(server.mount) }) };
+  const text = JSON.stringify(recordedServer('s1', {}, own).record, undefined, 2);
   const all = { 'config.yaml': 'data-dir: DATA\n', 'fleet-cluster.json': record(`${text}\n`), ...files };
   for (const [name, content] of Object.entries(all)) {
     const path = /^[A-Z]/.test(name) ? placed(name) : join(root, name);

@@ -80,7 +80,10 @@ for (const [families, options] of withVariants(['debian'], realReleases() === un
         await machines.mountAtBoot(['server-1'], false);
 
         const screen = await screenOf('reboot', '--yes');
-        expect(await machines.objectsOn('server-1')).toEqual([1]);
+        expect(await machines.objectsOn('server-1')).toBeUndefined();
+        expect(await on(lab, 'server-1', 'journalctl -b -u k3s -o cat')).toMatch(
+          /fleet-guard: .* an old copy/,
+        );
         for (const args of [['status'], ['up', '--yes'], ['snapshot', 'save'], ['kubeconfig']])
           expect(await screenOf(...args), args[0]).toContain(`nothing is mounted at ${mountPoint}`);
         expect(screen).toContain('fleet stop --pods --limit server-1');
