@@ -55,3 +55,30 @@ if [ -s "$token" ]; then
   else (umask 077; mkdir -p "$old" && cat "$token" > "$old/.fleet-token~" && mv "$old/.fleet-token~" "$old/$now") || exit 1; fi
 fi`;
 }
+
+/** The token that a rotation is about to give the cluster. k3s does not read this file. */
+export function nextTokenPath(dataFolder: string): string {
+  return `${dataFolder}/server/fleet-next-token`;
+}
+
+export interface NextToken {
+  readonly token: Secret;
+  /** The etcd member of this server has the bootstrap data for it, so the old token opens nothing. */
+  readonly isInEtcd: boolean;
+}
+
+/** The key is that of `bootstrapKey`. It comes through a pipe, because every user can read arguments. */
+export function nextToken(dataFolder: string): Fact<NextToken | undefined> {
+  return {
+    key: `k3s:next-token:${dataFolder}`,
+    sh: sh`read -r next 2> /dev/null < ${nextTokenPath(dataFolder)} || exit 0
+echo "$next"
+cd ${dataFolder}/server/db/etcd/member 2> /dev/null || exit 0
+printf %s "$next" | sha256sum | cut -c 1-12 | sed 's|^|/bootstrap/|' | LC_ALL=C grep -qsFf - snap/db wal/*.wal && echo in etcd; true`,
+    parse: ({ stdout }) => {
+      const [token, found] = stdout.split('\n');
+      return token ? { token: new Secret(token), isInEtcd: Boolean(found) } : undefined;
+    },
+    volatile: true,
+  };
+}

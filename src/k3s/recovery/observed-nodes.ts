@@ -6,7 +6,7 @@ import { type EtcdMembers, etcdMembers } from '../facts/etcd-members.ts';
 import { inUse, isStopped } from '../facts/in-use.ts';
 import { nodeIdentity } from '../facts/node-identity.ts';
 import { type K3sNode, k3sNodes } from '../facts/nodes.ts';
-import { oldTokens } from '../facts/old-tokens.ts';
+import { type NextToken, nextToken, oldTokens } from '../facts/old-tokens.ts';
 import { serverIdentity } from '../facts/server-identity.ts';
 import { addressOf } from '../inventory/server-addresses.ts';
 import { isLoopback } from '../network/rules/address-kinds.ts';
@@ -36,6 +36,7 @@ export interface ObservedNode {
 export interface ObservedServer extends ObservedNode, ServerTokens {
   readonly health: EtcdHealth | undefined;
   readonly etcd: EtcdMembers;
+  readonly nextToken?: NextToken | undefined;
   /** The stamps under which its database is moved aside. */
   readonly movedAside: readonly string[];
 }
@@ -62,6 +63,7 @@ function factsOf({ role, settings }: K3sNodeView) {
       health: etcdHealth(folder),
       etcd: etcdMembers(folder),
       oldTokens: oldTokens(folder),
+      nextToken: nextToken(folder),
     },
   };
 }
@@ -124,6 +126,7 @@ export function observedNodes(
         etcd: of(ofServer.etcd) ?? { members: [], isLive: false, addresses: [], movedFrom: undefined },
         token: data?.token,
         oldTokens: of(ofServer.oldTokens) ?? [],
+        nextToken: of(ofServer.nextToken),
         movedAside: data?.movedAside ?? [],
       };
     }),

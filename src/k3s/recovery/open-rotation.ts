@@ -29,7 +29,7 @@ export function rotationWork(
     old && tokens.find((one) => one && passwordOf(one) !== passwordOf(old));
   const token =
     (hasReplacedOwn ? otherThan(replacedByMaker, [maker?.token]) : undefined) ??
-    otherThan(replaced, [startToken, own?.token]);
-  // The only copy may be on a lost server, and a restart would then end the cluster.
+    otherThan(replaced, [own?.nextToken?.isInEtcd ? own.nextToken.token : undefined, startToken, own?.token]);
+  // Without a copy of the new token, as an earlier fleet has left the rotation, a restart would end the cluster.
   return { token, reloaded: token === undefined ? [] : reloaded };
 }

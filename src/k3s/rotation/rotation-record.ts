@@ -24,6 +24,8 @@ export interface RotationScripts {
   readonly begun: ShellScript;
   readonly refused: ShellScript;
   readonly loaded: ShellScript;
+  /** Before the job, in place of `begun`. */
+  readonly begunOnAll: readonly Run[];
   /** After the job. */
   readonly others: readonly Run[];
   readonly identities: ObservedIdentities;
@@ -45,6 +47,7 @@ export function openRotation(
     begun: ownRecordScript(begun, on),
     refused: ownRecordScript(withOperation(begun, { rotation: identity.shared.operation.rotation }), on),
     loaded: ownRecordScript(loaded, on),
+    begunOnAll: writeRecords(begun, on).actions,
     others: writes.actions.filter(({ host }) => host !== undefined),
     identities: writes.identities,
   };

@@ -159,7 +159,7 @@ export const fileLayout: Readonly<Record<DirectoryKind, Entries>> = {
     ['etc', 'server_etc'],
     ['manifests', 'manifests'],
     ['static', 'static'],
-    ['kine.sock kubeconfig-k3s.yaml fleet-restore fleet-restore.new', 'file'],
+    ['kine.sock kubeconfig-k3s.yaml fleet-restore fleet-restore.new fleet-next-token', 'file'],
     ['db-unpacked-by-fleet fleet-old-tokens fleet-copies', 'tree'],
     [unpackedSnapshot, 'file'],
   ],

@@ -87,6 +87,8 @@ func tokenCommand(args []string) int {
 		}
 		ask.ID, _, _ = strings.Cut(words[0], ".")
 	case "rotate":
+		// As in k3s, this request has only the token.
+		ask.Operation = ""
 		if ask.NewToken == "" {
 			ask.NewToken = randomHex(16)
 		}
@@ -159,7 +161,7 @@ func (s *server) rotateToken(w http.ResponseWriter, r *http.Request) {
 				out = append(out, obj{"token": secretText(o, "token-id") + "." + secretText(o, "token-secret"), "ttl": ttl, "expires": expires, "description": secretText(o, "description")})
 			}
 		}
-	case "rotate":
+	case "":
 		err = s.rotateServerToken(ask.NewToken)
 	}
 	if err != nil {

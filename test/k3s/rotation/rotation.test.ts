@@ -173,13 +173,25 @@ describe('the token of a node', () => {
 
 describe('a new token', () => {
   const rotation = (state: string, service = running) =>
-    planned(k3sTokenRotationStep, {}, { data: source(old), service, identities: rotating('token', state) });
+    planned(
+      k3sTokenRotationStep,
+      {},
+      {
+        data: source(old),
+        service,
+        identities: rotating('token', state),
+        next: { token: new Secret('earlier'), isInEtcd: false },
+        drawn: new Secret(fresh),
+      },
+    );
 
-  it('is created by k3s, and is in no command line or plan', async () => {
+  it('is on the servers before k3s gets it, and is the same after an interruption', async () => {
     const script = scriptsIn(await rotation('none'));
-    expect(script).toContain('/usr/local/bin/k3s token rotate  ');
-    expect(script).not.toContain('--new-token');
-    expect(script).not.toContain(old);
+    expect(script).toMatch(
+      new RegExp(`echo ${fresh} \\| replace_file \\S+fleet-next-token.*replace --raw`, 's'),
+    );
+    expect(script).not.toMatch(new RegExp(`--new-token|${old}`));
+    expect(scriptsIn(await rotation('begun'))).toContain('echo earlier | replace_file');
   });
 
   it('is created once: a run after an interruption distributes the existing one', async () => {

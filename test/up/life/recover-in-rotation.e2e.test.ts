@@ -15,6 +15,21 @@ import {
 describe('three servers and an agent', () => {
   useCluster({ servers: 3, agents: 1 });
 
+  test('the server is lost while only it uses the new token', async () => {
+    const [others, environment] = [['server-2', 'server-3'], '/etc/systemd/system/k3s.service.env'];
+    await machines.onEach(others, `cp -p ${environment} /root/before`);
+    await killAt("Use the cluster's token", ['rotate', 'token', '--yes']);
+    await machines.powerOff(['server-1']);
+    // The kill may have come too late for one of them.
+    await machines.onEach(others, `cp -p /root/before ${environment}`);
+    await machines.boot(others);
+    await ends(0, 'recover --gone server-1', 'Afterwards run `fleet rotate token`');
+    await machines.powerOn();
+    await ends(0, 'recover');
+    await ends(0, 'rotate token');
+    await machines.onEach(machines.servers, '! ls /var/lib/rancher/k3s/server/fleet-next-token');
+  });
+
   /** With the first task after the datastore has the new credentials. */
   describe.each([
     ['token', "Use the cluster's token"],
