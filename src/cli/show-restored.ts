@@ -12,7 +12,7 @@ export function showKept(
   if (settings.output !== 'text') return;
   const kept = keptDatabases.map(({ host, path }) => `  ${host}: ${path}`);
   if (kept.length > 0)
-    console.note(`The previous databases are kept until you delete them:\n${kept.join('\n')}`);
+    console.note(`k3s' previous datastore is kept until you delete it:\n${kept.join('\n')}`);
   if (skippedHosts.length > 0)
     console.note(
       `${nameList(skippedHosts, 12)} had no k3s and took no part. To join the cluster again: fleet up.`,

@@ -193,7 +193,7 @@ function questionOf({ resets, source, joining, gone }: RecoveryDecision): string
     resets
       ? `This stops the servers, resets etcd to the data of ${source}${joins}.`
       : `This continues with the data of ${source}${joins}.`,
-    'Pods keep running, and the present databases are kept aside.',
+    "Pods keep running, and k3s' present datastore is kept aside.",
     ...(gone.length === 0
       ? []
       : [

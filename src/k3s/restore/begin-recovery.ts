@@ -91,7 +91,7 @@ function plan(observed: Observed, decision: RecoveryDecision, host: HostView): P
     does: [
       decision.joining.length === 0
         ? 'begin the recovery'
-        : `begin the recovery (the databases of ${listed(decision.joining)} are kept aside)`,
+        : `begin the recovery (k3s' datastore on ${listed(decision.joining)} is kept aside)`,
     ],
     dangers: [
       ...(resets ? [continuedFrom(decision)] : replacedData(decision)),

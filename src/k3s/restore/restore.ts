@@ -117,7 +117,7 @@ export async function restoreSnapshot(
     summary: 'fleet snapshot restore resets a whole cluster',
     question: isLost
       ? `This restores ${oneLine(snapshot)} on ${targetName}, which has no data, and restarts the agents: all later changes are undone.`
-      : `This stops the servers and resets the cluster to ${oneLine(snapshot)} on ${targetName}: all later changes are undone. The current databases are kept aside.`,
+      : `This stops the servers and resets the cluster to ${oneLine(snapshot)} on ${targetName}: all later changes are undone. k3s' present datastore is kept aside.`,
   };
   const outcome = await confirmByNameAndApply(run, texts, options, context);
   if (options.dryRun || !succeeded(outcome)) return outcome;

@@ -81,7 +81,7 @@ export function lossesWithSnapshot(
           loss(
             'removes',
             'unsaved',
-            'save no snapshot of the present state, because no API answers or the disk is too full: its databases are only kept aside',
+            'save no snapshot of the present state, because no API answers or the disk is too full: its datastore is only kept aside',
           ),
         ]),
     volumesStay,

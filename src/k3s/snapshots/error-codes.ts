@@ -283,7 +283,7 @@ export const recipientInvalid = flagTimeMalformed.variant({
 export const snapshotSkipped = declareError('SNAPSHOT_SKIPPED', {
   explanation: 'A restore or a recovery goes on without its own snapshot, for which there is no space.',
   message: ({ when }: { when: string }) =>
-    `no snapshot is saved ${when}, because the disk is too full or read-only; the old databases are kept aside`,
+    `no snapshot is saved ${when}, because the disk is too full or read-only; k3s' old datastore is kept aside`,
   fix: 'Free up space on the servers: fleet check names the file systems. Then run fleet snapshot save.',
   example: { when: 'before the restore' },
 });
