@@ -30,7 +30,7 @@
       k3s_snapshot:
         name: before-token-rotation
         required: false
-    - name: k3s makes a new token
+    - name: k3s gets a new token
       k3s_token_rotation:
 
 # A server can exit while another one restarts ("leaderelection lost"). With the old token it could not start again, and

@@ -111,7 +111,7 @@ describe('three servers and an agent', () => {
 
     const again = await lab.cli.run(rotate, { expect: 0 });
     const observed = await watch.stop();
-    expect(endedAs(again.events, 'changed')).not.toContain('server-1: k3s makes a new token');
+    expect(endedAs(again.events, 'changed')).not.toContain('server-1: k3s gets a new token');
     const fresh = made.split(':').at(-1) ?? '';
     expect(fresh).toMatch(/^[0-9a-f]{32}$/);
     expect(await on(lab, 'server-1', `cat ${data}/server/token`)).toBe(made);

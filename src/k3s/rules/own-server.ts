@@ -59,6 +59,6 @@ export function rotateTokenTo({ dataFolder, supervisorPort }: OwnServer, file: s
 trap 'rm -f "$login"' EXIT
 printf "{current-context: own, contexts: [{name: own, context: {user: own}}], users: [{name: own, user: {username: server, password: '%s'}}]}" \\
   "$(sed "s/^K10[0-9a-f]*::[^:]*://; s/'/''/g" ${dataFolder}/server/token)" > "$login"
-printf '{"newToken":"%s"}' "$(cat ${file})" | ${kubectl} replace --raw /v1-k3s/token -f - --kubeconfig "$login" \\
+printf '{"newToken":"%s"}' "$(cat ${file})" | ${kubectl} replace --raw /v1-k3s/token --validate=false -f - --kubeconfig "$login" \\
   --certificate-authority ${dataFolder}/server/tls/server-ca.crt ${addressFlag(supervisorPort, 's/^-s=/--server=/')})`;
 }

@@ -126,7 +126,7 @@ describe('three servers and an agent', () => {
 
   test('after a token rotation, a snapshot of any server comes with the token that opens it', async () => {
     const token = await on(machines.lab, 'server-3', `cat ${serverFolder}/token`);
-    await killAfter(['rotate', 'token', '--yes'], 'server-1', 'k3s makes a new token');
+    await killAfter(['rotate', 'token', '--yes'], 'server-1', 'k3s gets a new token');
     for (const command of ['status', 'restart', 'reboot', 'remove agent-1'])
       await fails(command, 'fleet rotate token is not finished');
     await succeeds('rotate token');
