@@ -80,6 +80,8 @@ export async function operate<Result>(
       if (event.purpose === 'confirm') watch.planShown(event.events);
       return showPlan(invocation, event);
     }
+    // It belongs to no run, and the other outputs show it as a plan.
+    if (event.kind === 'stages-planned' && settings.output === 'json') return makeRenderer({}).handle(event);
     if (event.kind === 'run-started') {
       stopListening ??= listenForInterrupts(onInterrupt);
       renderer =

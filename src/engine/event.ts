@@ -103,6 +103,20 @@ export const eventSchemas = [
     of: position,
   }),
   event(
+    'stages-planned',
+    'The plan of a command that takes several runs. It comes before the first of them.',
+    {
+      stages: Type.Array(
+        Type.Object({
+          stage: Type.String({ description: 'The kind of stage: `reset`, `join`, `fill` …' }),
+          host,
+          text: Type.String(),
+          dangers,
+        }),
+      ),
+    },
+  ),
+  event(
     'waves-planned',
     'Which hosts of a play with `strategy: rolling` are next, and what is waited for between them.',
     {

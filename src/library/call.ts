@@ -1,6 +1,7 @@
 import { wordedForLibrary } from '../core/declare-error.ts';
 import { asFleetErrors, FleetErrors, type Problem, usageError } from '../core/errors.ts';
 import type { StampedEvent } from '../engine/event.ts';
+import { stagesIn } from '../engine/events/plan-counts.ts';
 import {
   Interrupted,
   type OperationContext,
@@ -123,17 +124,25 @@ function worded(event: StampedEvent, inventory: InventoryOptions): StampedEvent 
 export function planOf(events: readonly StampedEvent[], inventory: InventoryOptions): Plan {
   const { dangers, errors } = summarizePlan(events.map((event) => worded(event, inventory)));
   return {
-    changes: events.flatMap((event) =>
-      event.kind === 'task-finished' && (event.status === 'would-change' || event.status === 'changed')
-        ? {
-            host: event.host,
-            task: event.task,
-            item: event.item,
-            reason: event.because,
-            knownAfterApply: event.knownAfterApply === true,
-          }
-        : [],
-    ),
+    changes: [
+      ...stagesIn(events).map(({ host, text, stage }) => ({
+        host,
+        task: text,
+        reason: stage,
+        knownAfterApply: false,
+      })),
+      ...events.flatMap((event) =>
+        event.kind === 'task-finished' && (event.status === 'would-change' || event.status === 'changed')
+          ? {
+              host: event.host,
+              task: event.task,
+              item: event.item,
+              reason: event.because,
+              knownAfterApply: event.knownAfterApply === true,
+            }
+          : [],
+      ),
+    ],
     dangers: dangers.map(({ kind, text }) => ({ kind, description: text })),
     errors: withoutRepeats(errors).map(({ code, message, fix, host, step, where }) => ({
       code,

@@ -135,6 +135,7 @@ export class PlainRenderer implements Renderer {
       if (event.of === 1 || this.options.planOnly === true) return;
       this.#line(`batch ${event.number} of ${event.of}: ${nameList(event.hosts.map(oneLine))}`);
     },
+    'stages-planned': () => {},
     'waves-planned': (event) => this.#wavesPlanned(event),
     'wave-started': (event) => this.#waveStarted(event),
     'wave-waiting': (event) => this.#work.waiting(event),

@@ -3,16 +3,10 @@ import { groupBy } from '../core/grouping.ts';
 import { allHosts, hostsInWords } from '../core/host-names.ts';
 import { capitalized, nameList, oneLine } from '../core/wording.ts';
 import { listed } from '../core/words.ts';
-import {
-  dangersOfRun,
-  dangersOfWave,
-  groupDangers,
-  type HostDanger,
-  type ShownDanger,
-} from '../engine/approval/danger-groups.ts';
+import { dangersOfPlan, groupDangers, type ShownDanger } from '../engine/approval/danger-groups.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import { problemIn, type ShownProblem } from '../engine/events/event-error.ts';
-import { countPlan, type PlanCounts } from '../engine/events/plan-counts.ts';
+import { countPlan, type PlanCounts, stagesIn } from '../engine/events/plan-counts.ts';
 import { stepNamed } from '../k3s/all-steps/step-library.ts';
 import { k3sFirstNodeStep } from '../k3s/node/node-name-steps.ts';
 import { journalFolder } from '../k3s/operation/journals.ts';
@@ -83,15 +77,14 @@ export function summarizePlan(events: readonly StampedEvent[]): PlanSummary {
     ({ step, host }) => !(rolled.has(host) && stepNamed(step)?.k3s !== undefined),
   );
   return {
-    dangers: [
-      ...groupDangers([
-        ...(changes.length === 0 ? [] : events.flatMap(dangersOfRun)),
-        ...ends.flatMap(dangersOfTask),
-        ...rollouts.flatMap(({ waves }) => waves.flatMap(dangersOfWave)),
-      ]),
-      ...rollouts.flatMap(leftOutOf),
-    ],
+    dangers: [...groupDangers(dangersOfPlan(events)), ...rollouts.flatMap(leftOutOf)],
     work: [
+      ...stagesIn(events).map(({ text }, at) => ({
+        text: `${capitalized(oneLine(text))}.`,
+        more: [],
+        values: [],
+        at,
+      })),
       ...sentences(decided.filter(({ summary }) => summary !== undefined)),
       ...sentences(expected, ' (known after apply)'),
       ...changeLines(decided.filter(({ summary }) => summary === undefined)),
@@ -176,10 +169,6 @@ function isPartOfWave(end: TaskEnd): boolean {
 function isPartOfInstallation(end: TaskEnd): boolean {
   const { partOf, isAlwaysPlanned } = stepNamed(end.step)?.k3s?.report ?? {};
   return partOf === 'installation' && isAlwaysPlanned !== true && !hasValues(end);
-}
-
-function dangersOfTask({ host, status, dangers = [] }: TaskEnd): readonly HostDanger[] {
-  return status === 'skipped' || status === 'failed' ? [] : dangers.map((danger) => ({ ...danger, host }));
 }
 
 function leftOutOf({ leftOut }: Waves): readonly ShownDanger[] {

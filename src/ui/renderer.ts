@@ -17,6 +17,7 @@ export const ignoredProgress = {
   'look-finished': nothing,
   'play-started': nothing,
   'batch-started': nothing,
+  'stages-planned': nothing,
   'waves-planned': nothing,
   'wave-started': nothing,
   'wave-waiting': nothing,

@@ -14,12 +14,22 @@ interface DangerSource {
 export class Approval {
   readonly #named: Set<string>;
 
-  /** @param keys those of an approval in another process */
-  constructor(planned: readonly Event[], keys: readonly string[] = []) {
+  /**
+   * @param keys those of an approval in another process
+   * @param covers for a run that could not be planned: whether a line of the plan stands for this danger
+   */
+  constructor(
+    planned: readonly Event[],
+    keys: readonly string[] = [],
+    private readonly covers?: (danger: Danger, host: string | undefined) => boolean,
+  ) {
     this.#named = new Set(keys);
     for (const event of planned) {
       if (event.kind === 'waves-planned')
         for (const danger of event.waves.flatMap(({ dangers = [] }) => dangers))
+          this.#named.add(keyOf(danger));
+      if (event.kind === 'stages-planned')
+        for (const danger of event.stages.flatMap(({ dangers = [] }) => dangers))
           this.#named.add(keyOf(danger));
       if (event.kind === 'warning') for (const danger of event.dangers ?? []) this.#named.add(keyOf(danger));
       if (event.kind !== 'task-finished') continue;
@@ -40,6 +50,7 @@ export class Approval {
     return dangers.filter(
       (danger) =>
         !this.#named.has(keyOf(danger, source)) &&
+        this.covers?.(danger, source?.host) !== true &&
         // Plans and jobs of format 1 have no subjects.
         !this.#named.has(keyOf({ ...danger, subject: undefined }, source)) &&
         (source === undefined || !this.#named.has(keyOfTask(danger, source))),

@@ -27,6 +27,21 @@ export function dangersOfWave(wave: {
   return (wave.dangers ?? []).flatMap((danger) => wave.hosts.map((host) => ({ ...danger, host })));
 }
 
+/** Those of its tasks and its waves. A play plans its waves again when something changes, and the last plan holds. */
+export function dangersOfPlan(events: readonly Event[]): readonly HostDanger[] {
+  const ends = events.filter((event) => event.kind === 'task-finished');
+  const hasChanges = ends.some(({ status }) => status === 'would-change' || status === 'changed');
+  const rollouts = events.filter((event) => event.kind === 'waves-planned');
+  const stages = events.flatMap((event) => (event.kind === 'stages-planned' ? event.stages : []));
+  return [
+    ...(hasChanges ? events.flatMap(dangersOfRun) : []),
+    ...[...stages, ...ends.filter(({ status }) => status !== 'skipped' && status !== 'failed')].flatMap(
+      ({ host, dangers = [] }) => dangers.map((danger) => ({ ...danger, host })),
+    ),
+    ...groupBy(rollouts, ({ play }) => play).flatMap((all) => all.at(-1)?.waves.flatMap(dangersOfWave) ?? []),
+  ];
+}
+
 /** Replaces the host in a text that names it, so that the same danger of several hosts becomes one line. */
 const HOST_PLACEHOLDER = '\0';
 

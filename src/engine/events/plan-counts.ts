@@ -1,4 +1,4 @@
-import type { StampedEvent } from '../event.ts';
+import type { EventOf, StampedEvent } from '../event.ts';
 
 type TaskEnd = Extract<StampedEvent, { readonly kind: 'task-finished' }>;
 
@@ -34,13 +34,18 @@ function isDecidedChange(event: StampedEvent): event is TaskEnd {
   return isChange(event) && event.knownAfterApply !== true;
 }
 
+export function stagesIn(events: readonly StampedEvent[]): EventOf<'stages-planned'>['stages'] {
+  return events.flatMap((event) => (event.kind === 'stages-planned' ? event.stages : []));
+}
+
 export function countPlan(events: readonly StampedEvent[]): PlanCounts {
   const ends = events.filter((event) => event.kind === 'task-finished');
   const changes = ends.filter(isChange);
   const decided = changes.filter(isDecidedChange);
+  const stages = stagesIn(events);
   return {
-    toChange: decided.length,
-    hostsToChange: new Set(changes.map(({ host }) => host)).size,
+    toChange: decided.length + stages.length,
+    hostsToChange: new Set([...changes, ...stages].map(({ host }) => host)).size,
     undecided: changes.length - decided.length,
     unchanged: ends.filter(({ status }) => status === 'unchanged').length,
     failed: new Set(

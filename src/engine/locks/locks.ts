@@ -22,12 +22,23 @@ import { ownerOf, runIdOf } from './owner.ts';
 const maxRefusals = 10;
 const shortActionDeadlineMs = 60_000;
 
+/** Keeps locks across several runs. */
+export interface Lender {
+  /** The runs act under this name. */
+  readonly runId: string;
+  /** Fires with the error when another run has taken over. */
+  readonly lost: AbortSignal;
+  holds(host: string): boolean;
+}
+
 export interface LocksOptions extends LockingRun, Pick<LeaseListener, 'successor' | 'onLost'> {
   readonly clock: ActionClock;
   /** In the order in which they are tried. Absent in a run without a cluster. */
   readonly leaders: (() => readonly HostSession[]) | undefined;
   /** The lock of a host when the run first observed it. */
   readonly observed: (session: HostSession) => LockState | undefined;
+  /** The locks that it holds are not released. */
+  readonly lender?: Lender | undefined;
 }
 
 interface Taken {
@@ -53,6 +64,7 @@ export class Locks {
   #leadersTaken: Promise<void> | undefined;
   #released: Promise<void> | undefined;
   #hasActed = false;
+  #isLost = false;
   readonly #sinceStart = startStopwatch();
 
   constructor(private readonly options: LocksOptions) {
@@ -87,10 +99,25 @@ export class Locks {
     );
   }
 
+  /** As `acquire`, and leaves out the hosts that cannot be locked for another reason than a run. @returns the others */
+  async acquireAll(sessions: readonly HostSession[]): Promise<readonly HostSession[]> {
+    await this.acquireLeaders();
+    const results = await Promise.allSettled(sessions.map((session) => this.acquire(session)));
+    for (const result of results)
+      if (result.status === 'rejected' && (isLocked(result.reason) || this.#released !== undefined))
+        throw result.reason;
+    return sessions.filter((_, index) => results[index]?.status === 'fulfilled');
+  }
+
   /** The first part of `acquire`. */
   acquireLeaders(): Promise<void> {
     this.#leadersTaken ??= this.#takeLeaders();
     return this.#leadersTaken;
+  }
+
+  /** For a lender: the next run must learn that the hosts may have changed. */
+  noteAction(): void {
+    this.#hasActed = true;
   }
 
   /** For the actions of one round trip. Pass their answers to `wasRefused`. @throws FleetError INTERRUPTED if the run has lost a lock */
@@ -249,6 +276,7 @@ export class Locks {
 
   /** The other locks go at once, so that their hosts refuse the actions that are already on their way. */
   #lose(error: FleetError): void {
+    this.#isLost = true;
     this.options.onLost(error);
     void this.release();
   }
@@ -257,7 +285,11 @@ export class Locks {
     const locks = [...this.#touched.values()];
     this.#touched.clear();
     const standings = await Promise.all(
-      locks.map((lock) => lock.session.api.closeWrites().then(() => lock.release(this.#hasActed))),
+      locks.map(async (lock) => {
+        await lock.session.api.closeWrites();
+        const isKept = this.options.lender?.holds(lock.session.host) === true && !this.#isLost;
+        return isKept ? undefined : lock.release(this.#hasActed);
+      }),
     );
     if (!this.#hasActed) return;
     // A run that has not got past that leader has changed nothing yet.

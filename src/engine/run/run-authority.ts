@@ -28,16 +28,24 @@ export class RunAuthority {
   #begun: Promise<void> | undefined;
 
   constructor(
-    private readonly options: Pick<RunOptions, 'signal' | 'leaders' | 'recorder' | 'onChange'>,
+    private readonly options: Pick<
+      RunOptions,
+      'signal' | 'leaders' | 'lockedAtOnce' | 'lender' | 'recorder' | 'onChange'
+    >,
     private readonly parts: RunParts,
   ) {
-    const { leaders } = options;
+    const { leaders, lender } = options;
     const { runId, emit, observed, sessions } = parts;
-    this.signal = AbortSignal.any([options.signal, this.#revocation.signal]);
+    this.signal = AbortSignal.any([
+      options.signal,
+      this.#revocation.signal,
+      ...(lender ? [lender.lost] : []),
+    ]);
     // Every active host adds a listener; Node warns above ten.
     setMaxListeners(0, this.signal);
     this.locks = new Locks({
-      runId,
+      runId: lender?.runId ?? runId,
+      lender,
       emit,
       observed,
       signal: this.signal,
@@ -50,7 +58,7 @@ export class RunAuthority {
 
   /** Why the run may change nothing more. */
   get revoked(): FleetError | undefined {
-    return this.#revocation.signal.reason;
+    return this.#revocation.signal.reason ?? this.options.lender?.lost.reason;
   }
 
   async observed(): Promise<void> {
@@ -60,12 +68,16 @@ export class RunAuthority {
   /** @throws FleetError LOCKED; INTERRUPTED if the authority is revoked */
   async beforeChange(session: HostSession): Promise<void> {
     await this.locks.acquire(session);
-    this.#begun ??= this.options.recorder
-      ?.begin(this.#hosts, this.parts.runId)
-      .catch((thrown) => this.#revocation.abort(asFleetErrors(thrown)[0]));
+    this.#begun ??= this.#begin().catch((thrown) => this.#revocation.abort(asFleetErrors(thrown)[0]));
     await this.#begun;
     if (this.revoked !== undefined) throw interrupted();
     this.options.onChange?.();
+  }
+
+  async #begin(): Promise<void> {
+    const { lockedAtOnce = [], recorder } = this.options;
+    await this.locks.acquireAll(lockedAtOnce.map((host) => this.parts.sessions.of(host, asRoot)));
+    await recorder?.begin(this.#hosts, this.parts.runId);
   }
 
   /** Records the outcome, and releases the locks. @returns the error with which the recorder fails the run */

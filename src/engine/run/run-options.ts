@@ -1,6 +1,7 @@
 import type { Redactor } from '../../core/secrets/secret.ts';
 import type { StampedEvent } from '../event.ts';
 import type { OpenConnection } from '../hosts/sessions.ts';
+import type { Lender } from '../locks/locks.ts';
 import type { Play } from '../play.ts';
 import type { TaskOptions } from '../tasks/run-context.ts';
 import type { WaveSource } from '../waves.ts';
@@ -25,6 +26,9 @@ export interface RunOptions extends TaskOptions {
    * so that two runs with a common leader exclude each other.
    */
   readonly leaders?: readonly string[];
+  /** Further hosts that are locked before the first change, if they are reachable. */
+  readonly lockedAtOnce?: readonly string[];
+  readonly lender?: Lender;
   readonly recorder?: RunRecorder;
   /** Called before each change to a host, once the locks and the recorder allow it. */
   readonly onChange?: () => void;

@@ -79,7 +79,7 @@ export class Run {
     };
     this.#sessions = new Sessions(options.open, emitOfSessions, options.oneByOne);
     this.#control = new ControlFacts(this.#sessions.clock, options.oneByOne);
-    this.#initialFacts = new InitialFacts(this.#sessions, options, this.id);
+    this.#initialFacts = new InitialFacts(this.#sessions, options, options.lender?.runId ?? this.id);
   }
 
   /** Decides everything and changes nothing. */
