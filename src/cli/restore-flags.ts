@@ -1,7 +1,7 @@
 import { readNamedFile } from '../core/readable.ts';
 import { Secret } from '../core/secrets/secret.ts';
 import { quote } from '../core/shell.ts';
-import type { RestoreOptions } from '../k3s/restore/restore.ts';
+import type { RestoreOptions } from '../k3s/restore/snapshot-reset.ts';
 import type { TokenKeys } from '../k3s/snapshots/sealed-token.ts';
 import type { Invocation } from './command.ts';
 import { askSecret, canAsk } from './prompt.ts';

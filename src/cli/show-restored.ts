@@ -1,5 +1,5 @@
 import { nameList } from '../core/wording.ts';
-import type { RestoreOutcome } from '../k3s/restore/restore.ts';
+import type { RestoreOutcome } from '../k3s/restore/restore-run.ts';
 import type { Invocation } from './command.ts';
 
 type Restored = NonNullable<RestoreOutcome['restored']>;

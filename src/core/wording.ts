@@ -48,3 +48,14 @@ export function formatBytes(bytes: number): string {
 export function capitalized(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1);
 }
+
+/** The limit for lists of pods and addresses; further lines are only counted. */
+export const maxLines = 10;
+
+/** The first lines, and how many others there are. */
+export function atMost(lines: readonly string[], noun: string): readonly string[] {
+  const rest = lines.length - maxLines;
+  return rest <= 0
+    ? lines
+    : [...lines.slice(0, maxLines), `and ${rest} more ${noun}${rest === 1 ? '' : 's'}`];
+}

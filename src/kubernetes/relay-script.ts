@@ -13,9 +13,15 @@ cat <&4 >&3 & up=$!
 cat <&3 & down=$!
 wait -n 2> /dev/null || wait "$down"`;
 
+/** To `$host` and `$port`. The process keeps its id. */
+export const becomeConnection = sh`if command -v bash > /dev/null; then BASH_ENV='' exec bash --norc -c ${copyByBash.text} fleet-relay "$host" "$port"; fi
+if command -v nc > /dev/null; then exec nc "$host" "$port"; fi
+echo 'the host needs bash or nc' >&2
+exit 1`;
+
 /**
  * Connects an SSH channel to the API, without TCP forwarding in sshd. It prints the kubeconfig and the files that it names, each as
- * `PATH NUL CONTENT NUL`, and another NUL. Then it reads the line `HOST PORT`, and becomes the connection: the process keeps its id.
+ * `PATH NUL CONTENT NUL`, and another NUL. Then it reads the line `HOST PORT`, and becomes the connection.
  */
 export function relayScript(kubeconfig: string): ShellScript {
   return sh`kubeconfig=${kubeconfig}
@@ -27,10 +33,7 @@ while read -r key file; do
 done < "$kubeconfig"
 printf '\\0'
 read -r host port || exit 0
-if command -v bash > /dev/null; then BASH_ENV='' exec bash --norc -c ${copyByBash.text} fleet-relay "$host" "$port"; fi
-if command -v nc > /dev/null; then exec nc "$host" "$port"; fi
-echo 'the host needs bash or nc' >&2
-exit 1`;
+${becomeConnection}`;
 }
 
 /** The exit status of the relay on a node that has no kubeconfig. EX_NOINPUT in sysexits.h. */

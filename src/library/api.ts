@@ -330,10 +330,11 @@ export interface BackupList {
 
 export interface RestoreBackupOptions
   extends Omit<ResetOptions, 'keepVolumes'>,
-    Pick<RestoreOptions, 'gone' | 'passphrase' | 'identityFile'> {
+    Pick<RestoreOptions, 'gone' | 'passphrase' | 'identityFile'>,
+    Pick<ApplyOptions, 'allowOlderCommit' | 'refuseOlderCommit'> {
   /** A backup, or a directory in which the newest of the cluster is taken. */
   readonly path: string;
-  /** `NAMESPACE/NAME` of claims to restore although they have data. */
+  /** Claims to restore although they have data: `NAMESPACE/NAME` or a glob, and optionally `@` with the name of a backup. */
   readonly claims?: readonly string[];
 }
 

@@ -1,7 +1,7 @@
 import { FleetError, usageError } from '../core/errors.ts';
 import { Redactor, Secret } from '../core/secrets/secret.ts';
+import { restoreBackup as restoreFrom } from '../k3s/backup-restore/restore.ts';
 import type { Backup as FoundBackup } from '../k3s/backups/folder.ts';
-import { restoreBackup as restoreFrom } from '../k3s/backups/restore.ts';
 import { saveBackup as saveTo } from '../k3s/backups/save.ts';
 import { type BackupSummary, listBackups as summariesIn, summaryOf } from '../k3s/backups/summary.ts';
 import { publicVerdict, type VerifyOptions, verifyBackups as verifyAll } from '../k3s/backups/verify.ts';
@@ -11,10 +11,11 @@ import { type OperationContext, unlessAborted, warn } from '../k3s/operation/con
 import { type LoadedCluster, toleratedByExisting } from '../k3s/operation/loaded-cluster.ts';
 import type { RunOutcome } from '../k3s/operation/run.ts';
 import { recoverCluster } from '../k3s/recovery/recover.ts';
+import { restoreSnapshot as restore } from '../k3s/recovery/restore-snapshot.ts';
+import { rollBackCluster } from '../k3s/recovery/rollback.ts';
 import { removeNodes as remove } from '../k3s/removal/remove.ts';
 import { resetCluster } from '../k3s/removal/reset.ts';
-import { type RestoreOutcome, restoreSnapshot as restore } from '../k3s/restore/restore.ts';
-import { rollBackCluster } from '../k3s/rollback/rollback.ts';
+import type { RestoreOutcome } from '../k3s/restore/restore-run.ts';
 import { snapshotNotListed } from '../k3s/snapshots/error-codes.ts';
 import { listSnapshots as list } from '../k3s/snapshots/list.ts';
 import { saveSnapshot as save } from '../k3s/snapshots/save.ts';
@@ -318,6 +319,8 @@ export function restoreBackup(cluster: Cluster, options: RestoreBackupOptions): 
     claims: 'a list of strings',
     passphrase: 'a string',
     identityFile: 'a string',
+    allowOlderCommit: 'a boolean',
+    refuseOlderCommit: 'a boolean',
   };
   return operate('restoreBackup', cluster, options, types, async (loaded, context) => {
     const { passphrase: _passphrase, ...rest } = options;

@@ -1,7 +1,7 @@
 import { formatAge } from '../core/duration-text.ts';
 import { oneLine } from '../core/wording.ts';
+import type { LastBackup } from '../k3s/backups/last-backup.ts';
 import { commitText, type HistoryEntry, timeText } from '../k3s/history/history.ts';
-import type { LastBackup } from '../k3s/status/last-backup.ts';
 import type { Table } from './table.ts';
 
 export const historyHead: readonly string[] = [

@@ -1,13 +1,13 @@
 import { groupBy } from '../core/grouping.ts';
 import { shortReason } from '../core/shortened.ts';
-import { count, nameList, oneLine } from '../core/wording.ts';
+import { atMost, count, nameList, oneLine } from '../core/wording.ts';
 import { isListed } from '../k3s/health/not-running.ts';
 import type { ManifestState } from '../k3s/manifests/facts/manifest-states.ts';
 import type { ApiAddress } from '../k3s/status/api-address.ts';
 import type { ServedAddress } from '../k3s/status/facts/served-addresses.ts';
 import type { ObservedCluster } from '../k3s/status/observe-cluster.ts';
 import type { ObservedChart } from '../k3s/status/observe-services.ts';
-import { atMost, podLines } from '../k3s/status/problems.ts';
+import { podLines } from '../k3s/status/problems.ts';
 import type { Palette } from './color.ts';
 
 /** The lines of `fleet status` below the nodes: API, pod network, charts, manifests, pods and addresses. */

@@ -15,12 +15,12 @@ less bc uuidgen xxd hexdump`.split(/\s+/);
 
 /** The files that may run such a program, because they do without it or report that it is missing. */
 const handled: Readonly<Record<string, string>> = {
-  bash: 'reach connect connections api-vip find-filters test-copy relay-script',
+  bash: 'reach connect connections api-vip find-filters test-copy relay-script socket-through',
   curl: 'download-script download-source etcd-requests file-server-script stop-container',
   flock: 'lock-scripts save-lock',
   getent: 'reach requirements leftovers user-kubectl find-filters resolve-paths',
   gzip: 'save-sqlite restore-sqlite snapshot-content',
-  nc: 'connect api-vip relay-script',
+  nc: 'connect api-vip relay-script socket-through',
   nslookup: 'reach',
   openssl: 'ca-rotation upload-script binary images',
   perl: 'file-server-script',

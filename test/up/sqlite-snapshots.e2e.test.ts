@@ -6,6 +6,7 @@ import { keepOnlyListedPrograms } from '../fleet/bare-node.ts';
 import { doneOnce, variant } from '../fleet/variants.ts';
 import { etcdSnapshot } from '../k3s/snapshots/etcd-snapshot.ts';
 import { endedAs } from './fleet-cli.ts';
+import { afterKilled, shortLease } from './killed-move.ts';
 import { clusterNodes, kubectl, type Lab, on, remains, restartServers, startLab } from './lab.ts';
 import { onTerminal } from './terminal.ts';
 
@@ -136,6 +137,22 @@ describe('one server on SQLite and an agent', () => {
     await areWell();
     expect(endedAs((await lab.cli.up()).events, 'changed')).toEqual([]);
     await restartServers(lab);
+  });
+
+  test('a restore that was killed after the start of k3s is finished, and keeps the writes since', async () => {
+    const restore = ['snapshot', 'restore', saved, ...confirmed];
+    const running = lab.cli.start([...restore, '--output', 'json'], { env: shortLease });
+    await running.until(
+      (event) => event.kind === 'task-started' && event.play === 'Agents join the restored cluster',
+    );
+    running.kill('SIGKILL');
+    await running.ended;
+    await note('since');
+    expect(await afterKilled(lab.cli, restore)).toMatchObject({ code: 0 });
+    expect(await notes()).toEqual(['configmap/note-kept', 'configmap/note-since']);
+    await areWell();
+    await lab.cli.run(restore, { expect: 0 });
+    expect(await notes()).toEqual(['configmap/note-kept']);
   });
 
   test('a damaged file is refused, and the cluster runs on', variant, async () => {

@@ -1,5 +1,5 @@
 import type { Argument, CatalogueEntry } from './entry.ts';
-import { changeClusterGroups, changeGroups, confirm } from './shared.ts';
+import { changeClusterGroups, changeGroups, confirm, olderCommit } from './shared.ts';
 import { identity, passphraseFile, recipient } from './snapshot.ts';
 
 const path = {
@@ -79,9 +79,11 @@ const subcommands = [
       },
       {
         flags: '--claim <namespace/name>',
-        description: 'Restore this claim although it has data, which is set aside.',
+        description:
+          'Restore these claims although they have data, which is set aside: shop/*, or shop/db@BACKUP.',
         repeatable: true,
       },
+      ...olderCommit,
       confirm,
     ],
     usual: ['inventory', 'identity', 'gone', 'claim', 'check', 'confirm'],

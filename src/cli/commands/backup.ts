@@ -1,6 +1,6 @@
 import { usageError } from '../../core/errors.ts';
 import { count, formatBytes, nameList, oneLine } from '../../core/wording.ts';
-import { type BackupRestoreOutcome, restoreBackup } from '../../k3s/backups/restore.ts';
+import { type BackupRestoreOutcome, restoreBackup } from '../../k3s/backup-restore/restore.ts';
 import { type SaveOutcome, saveBackup } from '../../k3s/backups/save.ts';
 import { type BackupSummary, listBackups, summaryOf } from '../../k3s/backups/summary.ts';
 import { publicVerdict, type VerifiedBackup, verifyBackups } from '../../k3s/backups/verify.ts';

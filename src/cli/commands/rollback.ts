@@ -1,5 +1,5 @@
 import { quote } from '../../core/shell.ts';
-import { type RollbackOutcome, rollBackCluster } from '../../k3s/rollback/rollback.ts';
+import { type RollbackOutcome, rollBackCluster } from '../../k3s/recovery/rollback.ts';
 import type { RunCommand } from '../command.ts';
 import { runChange } from '../operate.ts';
 import { restoreOptions } from '../restore-flags.ts';

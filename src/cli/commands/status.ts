@@ -4,10 +4,12 @@ import { FleetError, usageError } from '../../core/errors.ts';
 import { nameList } from '../../core/wording.ts';
 import { loadCluster } from '../../k3s/load/load-cluster.ts';
 import { withConnection } from '../../k3s/operation/loaded-cluster.ts';
+import { isWarning } from '../../k3s/status/health.ts';
 import { lacksK3s } from '../../k3s/status/node-status.ts';
 import { isNotInstalled } from '../../k3s/status/problems.ts';
 import { type ClusterStatus, clusterStatus, statusDialTimeoutMs } from '../../k3s/status/status.ts';
 import { defaultStatusWaitMs } from '../../k3s/status/wait.ts';
+import { keptText } from '../../k3s/volumes/spares.ts';
 import { lastBackupLine, lastChangeLine } from '../../ui/history-table.ts';
 import { servicesText } from '../../ui/status-services.ts';
 import { statusTable } from '../../ui/status-table.ts';
@@ -68,28 +70,37 @@ function printStatus(console: Console, { report, observed, isDriftKnown }: Clust
   const { failures } = observed;
   const remark = (text: string): void => console.note(console.errPalette.yellow(text));
   const hasNoCluster = isNotInstalled(observed);
+  const hasDiagnosis =
+    Boolean(observed.dataErrors?.length) ||
+    observed.conditions?.some((one) => !isWarning(one)) ||
+    report.warnings.some(({ code }) => code === 'CONTEXT_TAKEN');
   const withoutK3s = report.nodes.filter(lacksK3s).map(({ host }) => host);
   console.table(statusTable(report.nodes));
   const below = hasNoCluster ? '' : servicesText(observed, console.outPalette);
   if (below !== '') console.result(`\n${below}`);
-  const { lastChange, lastBackup } = report;
+  const { lastChange, lastBackup, keptDirectories = [] } = report;
+  if (keptDirectories.length > 0) console.result(`\n${keptText(keptDirectories)}`);
   const last = [
     ...(lastBackup === undefined ? [] : [lastBackupLine(lastBackup, new Date())]),
     ...(lastChange === undefined ? [] : [lastChangeLine(lastChange)]),
   ];
   if (last.length > 0) console.result(`\n${last.join('\n')}`);
-  // As with an external database. No API can say whether these servers had volumes.
+  // No API can say whether the lost servers of an external database had volumes.
   const hasLostServers = hasNoCluster && !report.nodes.every(lacksK3s);
-  const next = hasLostServers ? 'fleet backup restore DIR, or without a backup fleet up' : 'fleet up';
+  const hadVolumes = observed.services?.lostVolumes?.some(
+    ({ host = '' }) => host === '' || withoutK3s.includes(host),
+  );
+  const next =
+    hasLostServers || hadVolumes ? 'fleet backup restore DIR, or without a backup fleet up' : 'fleet up';
   // The advice of an error about the data comes first.
-  const advice = observed.dataErrors?.length ? '' : `: run ${next}`;
+  const advice = hasDiagnosis ? '' : `: run ${next}`;
   if (withoutK3s.length > 0) remark(`k3s is not installed on ${nameList(withoutK3s)}${advice}.`);
   if (!report.apiAnswers && !hasNoCluster) remark('No API server answers.');
   for (const node of report.nodes)
     if (node.reason !== undefined && !lacksK3s(node)) remark(`${node.host} is not ready: ${node.reason}.`);
   if (report.starting.length > 0)
     remark('The cluster is still starting or rolling out. To wait: fleet status --wait');
-  if (!isDriftKnown) remark('The drift is unknown; `fleet plan` shows why.');
+  if (!isDriftKnown && !hasDiagnosis) remark('The drift is unknown; `fleet plan` shows why.');
   for (const warning of report.warnings) console.warn(warning);
   for (const name of report.strangers) remark(`${name} is in the cluster and not in the inventory.`);
   console.errors([...failures, ...report.errors.map((problem) => new FleetError(problem))]);

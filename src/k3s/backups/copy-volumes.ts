@@ -5,7 +5,7 @@ import { retry } from '../../core/retry.ts';
 import { fileSystems } from '../../engine/hosts/file-systems.ts';
 import type { K3sNodeView } from '../node-view/node-view.ts';
 import type { HostQueries } from '../operation/query-hosts.ts';
-import type { JudgedVolume } from '../volumes/begun-anew.ts';
+import type { JudgedVolume } from '../volumes/disks.ts';
 import type { ProvisionedVolume } from '../volumes/facts/pinned-volumes.ts';
 import { foundDirectories } from '../volumes/facts/saved-directories.ts';
 import type { Pause } from '../volumes/moment.ts';
@@ -76,7 +76,7 @@ async function copyOnce(copying: Copying): Promise<Copied> {
   if (facts.failed !== undefined) throw facts.failed;
   const isGnu = facts.of(tar) === true;
   const judged = volumes.map(({ name }) => copying.judged.find((one) => one.name === name));
-  const samples = judged.map((one) => new TimeSample(one?.hasBegunAnew ? [] : one?.saved?.writtenAtS));
+  const samples = judged.map((one) => new TimeSample(one?.loss ? [] : one?.saved?.writtenAtS));
   let pods: readonly ProbedPod[] = [];
   const pause = async (): Promise<Pause> => {
     pods = (await copying.listPods()).filter(({ claims }) =>
@@ -146,9 +146,9 @@ async function savedDirectoriesOf(
   if (error !== undefined) throw error;
   return volumes.map(({ path }, index) => {
     const [found, before] = [result.of(fact)?.get(path), judged[index]];
-    if (found === undefined || before === undefined || idOf(found) !== idOf(before.directory))
+    if (found === undefined || before?.directory === undefined || idOf(found) !== idOf(before.directory))
       throw notSaved(copying, `${path} was replaced or unmounted during the backup`);
-    const origin = (before.hasBegunAnew ? undefined : before.saved?.origin) ?? idOf(found);
+    const origin = (before.loss ? undefined : before.saved?.origin) ?? idOf(found);
     return { inode: found.inode, bornS: found.bornS, origin, writtenAtS: samples[index]?.times ?? [] };
   });
 }

@@ -1,13 +1,11 @@
 import { declareError } from '../../core/declare-error.ts';
-import { formatDeadline, formatDuration } from '../../core/duration-text.ts';
+import { formatAge, formatDeadline, formatDuration } from '../../core/duration-text.ts';
 import { quote } from '../../core/shell.ts';
 import { visible } from '../../core/terminal-text.ts';
-import { formatBytes, nameList, oneLine } from '../../core/wording.ts';
+import { atMost, count, formatBytes, nameList, oneLine } from '../../core/wording.ts';
 import { locked, lockLost } from '../../engine/locks/error-codes.ts';
 import { goneHostReachable } from '../restore/error-codes.ts';
 import { noPassphraseToEncrypt } from '../snapshots/error-codes.ts';
-import { stillUnhealthy } from '../status/error-codes.ts';
-import { atMost } from '../status/problems.ts';
 import {
   type Claims,
   type NoTarget,
@@ -16,7 +14,7 @@ import {
   volumeDataMissing,
 } from '../volumes/error-codes.ts';
 import type { Settled } from '../volumes/moment.ts';
-import { claimsText, exampleMove } from '../volumes/rules/move.ts';
+import { claimsText, exampleMove, type MovedVolume, oldCopyPath } from '../volumes/rules/move.ts';
 import { emptyVolumeAdvice } from '../volumes/volume-text.ts';
 import { backupFormat, heldForDays } from './format.ts';
 
@@ -227,11 +225,26 @@ export const backupDamaged = declareError('BACKUP_DAMAGED', {
   message: ({ file, reason, claim }: { file: string; reason: string; claim?: string | undefined }) =>
     `${oneLine(file)}${claim ? `, the copy of ${claim},` : ''} is damaged: ${reason}`,
   fix: ({ claim }) =>
-    `Name another copy of this backup, or an older one of fleet backup ls.${claim ? ` To restore all but this volume, add -e backup_exclude=${quote(claim)}.` : ''}`,
+    `Name another copy of this backup, or an older one of fleet backup ls.${claim ? ` To give this claim an empty volume instead, add -e backup_exclude=${quote(claim)}.` : ''}`,
   example: {
     file: `${path}/shop_data-db-0.tar.age`,
     reason: 'its checksum differs',
     claim: 'shop/data-db-0',
+  },
+});
+
+export const goodCopyFound = backupDamaged.variant({
+  message: ({ damage }: { damage: string; time: string; words: readonly string[] }) => damage,
+  fix: ({ time, words }) =>
+    `The newest good copy is of ${time}. To take it, run with the same inventory and key: fleet backup restore ${words.map(quote).join(' ')}`,
+  library: {
+    fix: ({ time, words }) =>
+      `The newest good copy is of ${time}. To take it, call restoreBackup with the path and the claims of: ${words.join(' ')}`,
+  },
+  example: {
+    damage: `${path}/shop_data-db-0.tar.age, the copy of shop/data-db-0, is damaged: its checksum differs`,
+    time: '2027-01-08 03:00 UTC',
+    words: ['/backup', '--claim', 'shop/data-db-0@2027-01-08T030000Z'],
   },
 });
 
@@ -323,26 +336,40 @@ export const claimNotInCluster = claimNotInBackup.variant({
 });
 
 export const claimWithoutVolume = claimNotInBackup.variant({
-  message: ({ claim, found }: { claim: string; found: { readonly volume: string } | undefined }) =>
-    found === undefined ? `the cluster has no claim ${claim}` : `the claim ${claim} has no local-path volume`,
-  fix: ({ found }) =>
-    found === undefined
-      ? 'Create it first, with its workload: for example with fleet up. Then run again.'
-      : 'A claim of the class local-path gets its volume when a pod uses it. Start that pod, and run again.',
-  example: { claim: 'shop/data-db-0', found: undefined },
+  message: ({ claim, exists }: { claim: string; exists: boolean }) =>
+    exists ? `the claim ${claim} is not of the local-path provisioner` : `the cluster has no claim ${claim}`,
+  fix: ({ exists }) =>
+    exists
+      ? 'Make it again with the class local-path. Or unpack its copy by hand, as docs/backups.md shows.'
+      : 'Create it first, with its workload: for example with fleet up. Then run again.',
+  example: { claim: 'shop/data-db-0', exists: false },
 });
 
 export const claimsMadeAgain = declareError('CLAIM_NOT_RESTORED', {
   explanation:
-    'A restore leaves claims of the backup as they are, although they were deleted, may have begun anew, or belong to a restored one. It fills them on request. This is a warning.',
+    'A restore leaves claims of the backup as they are, although they were deleted or emptied, may have begun anew, or belong to a restored one. It fills them on request. This is a warning.',
   message: ({ claims }: { claims: readonly string[] }) =>
-    `claims of the backup were deleted or made again since: ${nameList(claims, 12)}`,
-  fix: ({ claims }) =>
-    `To get the data of one back, create it with fleet up if it is missing, and add --claim ${quote(claims[0] ?? '')}`,
-  library: {
-    fix: 'To get the data of one back, create it if it is missing, and name it in the option claims.',
-  },
+    `claims were made again since the backup, and keep their present data: ${nameList(claims, 12)}`,
+  fix: ({ claims }) => `To take one back to the backup, add --claim ${quote(claims[0] ?? '')}`,
+  library: { fix: 'To take one back to the backup, name it in the option claims.' },
   example: { claims: ['shop/data-db-0'] },
+});
+
+export const claimsDeleted = claimsMadeAgain.variant({
+  message: ({ claims }: { claims: readonly string[] }) =>
+    `saved claims no longer exist: ${nameList(claims, 12)}`,
+  fix: ({ claims }) =>
+    `To get the data of one back, create it with fleet up, then run this command with --claim ${quote(claims[0] ?? '')}. For all of a namespace: --claim 'NAMESPACE/*'`,
+  library: { fix: 'To get the data of one back, create it, and name it in the option claims.' },
+  example: { claims: ['shop/data-db-0'] },
+});
+
+export const volumesEmptied = claimsMadeAgain.variant({
+  message: ({ volume, files }: { volume: Claims[number]; files: number }) =>
+    `${claimsText([volume])} is left empty: its directory is the one that was saved, so its application has deleted the ${count(files, 'saved file')}`,
+  fix: ({ volume }) => `To get them back, add --claim ${quote(volume.claim || volume.name)}`,
+  library: { fix: 'To get them back, name it in the option claims.' },
+  example: { volume: { name: 'pvc-1f0c', claim: 'mail/queue' }, files: 12 },
 });
 
 export const volumesMayBeNew = claimsMadeAgain.variant({
@@ -388,10 +415,19 @@ export const noNodeForBackup = refillStopped.variant({
 
 export const volumesWithoutCopy = volumeDataMissing.variant({
   message: ({ volumes }: { volumes: Claims }) =>
-    `the data of ${claimsText(volumes)} is missing, and is excluded or not in the backup`,
+    `the data of ${claimsText(volumes)} is missing, and is not in the backup`,
   fix: ({ volumes: [first] }) =>
     `If another backup has it, restore that with --claim ${quote(first?.claim ?? '')}. ${emptyVolumeAdvice(first?.claim)}`,
   example: { volumes },
+});
+
+export const oldCopySurvives = refillStopped.variant({
+  message: ({ volume, host }: { volume: MovedVolume; host: string }) =>
+    `a move of ${claimsText([volume])} was interrupted, and its data on ${host} is newer than the backup: ${oldCopyPath(volume)}`,
+  fix: ({ volume }) =>
+    `Rename that directory to ${volume.path}, and run again. To take the backup's instead, add --claim ${quote(volume.claim)}`,
+  library: { fix: ({ volume }) => `Rename that directory to ${volume.path}, and call restoreBackup again.` },
+  example: { volume: volumes[0] as MovedVolume, host: 'agent1' },
 });
 
 export const goneNodeAlive = goneHostReachable.variant({
@@ -400,12 +436,11 @@ export const goneNodeAlive = goneHostReachable.variant({
   example: { node: 'agent1' },
 });
 
-export const restoredNotRunning = stillUnhealthy.variant({
-  message: ({ waitMs, reasons }: { waitMs: number; reasons: readonly string[] }) =>
-    `the data is restored, but after ${formatDeadline(waitMs)} not all workloads run:\n${atMost(reasons, 'problem').join('\n')}`,
-  fix: 'Fix these problems, and wait with fleet status --wait. The restore need not be repeated.',
-  library: {
-    fix: 'Fix these problems, and call status with the option waitMs. The restore need not be repeated.',
-  },
-  example: { waitMs: 600_000, reasons: ['pod shop/db-0: the image postgres:15 cannot be pulled'] },
+export const backupTooOld = declareError('BACKUP_TOO_OLD', {
+  explanation: 'The cluster has no complete backup that is as recent as `backup_max_age` demands.',
+  message: ({ ageMs, maxAgeMs }: { ageMs: number | undefined; maxAgeMs: number }) =>
+    `${ageMs === undefined ? 'there is no complete backup' : `the last complete backup is ${formatAge(ageMs)} old`}, and backup_max_age is ${formatAge(maxAgeMs)}`,
+  fix: 'Run fleet backup save --to DIR, and check its schedule.',
+  library: { fix: 'Call saveBackup, and check its schedule.' },
+  example: { ageMs: 180_000_000, maxAgeMs: 93_600_000 },
 });

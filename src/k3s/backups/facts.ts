@@ -1,12 +1,10 @@
 import { createHash } from 'node:crypto';
 import { posix } from 'node:path';
-import { linesOf } from '../../ansible/facts/answer-lines.ts';
 import { sh } from '../../core/shell.ts';
 import type { ApiFact, Fact } from '../../engine/fact.ts';
 import { type ApiObject, apiPath } from '../../kubernetes/api-object.ts';
 import type { Unavailable } from '../volumes/claim-pods.ts';
-import { forEachPath } from '../volumes/facts/directories.ts';
-import { hasEnded, type ListedPod, listedPods } from '../workloads/facts/listed-pod.ts';
+import { hasEnded } from '../workloads/facts/listed-pod.ts';
 
 /** What a backup and its restore ask the API and the nodes, beyond what a move asks. */
 
@@ -16,30 +14,6 @@ function listing<Item>(
 ): ApiFact<readonly Item[] | Unavailable> {
   return { key, read, unavailable: ({ message }) => ({ unavailable: message }), volatile: true };
 }
-
-export interface Claim {
-  /** `namespace/name` */
-  readonly claim: string;
-  /** Empty until it is bound. */
-  readonly volume: string;
-  /** Its PersistentVolume does not exist. */
-  readonly isLost: boolean;
-}
-
-export const allClaims = listing<Claim>('kubernetes:all-claims', (api) =>
-  api.list({
-    path: apiPath('v1', 'persistentvolumeclaims'),
-    pick: ({
-      metadata,
-      spec,
-      status,
-    }: ApiObject<{ readonly volumeName?: string }, { readonly phase?: string }>) => ({
-      claim: `${metadata.namespace}/${metadata.name}`,
-      volume: spec?.volumeName ?? '',
-      isLost: status?.phase === 'Lost',
-    }),
-  }),
-);
 
 export interface ProbedPod {
   readonly uid: string;
@@ -125,38 +99,11 @@ export const leaseRenewals = listing<readonly [node: string, at: string]>(
     }),
 );
 
-/** The pods that have a node and a controller. */
-export const placedPods = listing<ListedPod>('kubernetes:placed-pods', async (api) =>
-  (await api.list(listedPods)).filter(({ node, owner }) => node !== '' && owner.kind !== ''),
-);
-
 /** See `installation` in `backup.json`. k3s writes the node password once. */
 export function installationOf(path: string): Fact<string> {
   return {
     key: `k3s:installation-of:${posix.dirname(path)}`,
     sh: sh`cat /etc/machine-id; stat -c %Y /etc/rancher/node/password; stat -L -c '%i %W' ${posix.dirname(path)}; true`,
     parse: ({ stdout }) => createHash('sha256').update(stdout).digest('hex').slice(0, 16),
-  };
-}
-
-/** `empty`: it has only directories, as the kubelet makes them. */
-export type Content = 'missing' | 'empty' | 'data';
-
-/** By path. A directory that cannot be read counts as data. */
-export function contentsOf(paths: readonly string[]): Fact<ReadonlyMap<string, Content>> {
-  return {
-    key: `k3s:contents:${JSON.stringify(paths)}`,
-    sh: forEachPath(
-      paths,
-      sh`if [ ! -e "$path" ]; then echo "missing $index"
-elif [ -z "$(find "$path/" ! -type d 2>&1 | head -n 1)" ]; then echo "empty $index"; fi`,
-    ),
-    parse: ({ stdout }) => {
-      const [missing, empty] = [linesOf(stdout, 'missing'), linesOf(stdout, 'empty')];
-      const contentAt = (index: string): Content =>
-        missing.includes(index) ? 'missing' : empty.includes(index) ? 'empty' : 'data';
-      return new Map(paths.map((path, index) => [path, contentAt(String(index))]));
-    },
-    volatile: true,
   };
 }

@@ -15,6 +15,7 @@ import {
   filesOf,
   indexName,
   indexSchema,
+  type SavedVolume,
 } from './format.ts';
 
 /** The backups on the control node. Reading them needs neither a key nor the cluster. */
@@ -23,6 +24,11 @@ export interface Backup extends BackupIndex {
   readonly path: string;
   /** The names of the files that are missing or have another size. */
   readonly damaged: readonly string[];
+}
+
+export interface Copy {
+  readonly backup: Backup;
+  readonly saved: SavedVolume;
 }
 
 export interface FoundBackups {

@@ -1,4 +1,5 @@
 import { type Static, Type } from '@sinclair/typebox';
+import { nearest } from '../../core/nearest.ts';
 import { savedDirectorySchema } from '../volumes/rules/saved-directory.ts';
 
 /** `backup.json`, the one file of a backup that is not encrypted. docs/backups.md describes the others. */
@@ -61,6 +62,8 @@ export const indexSchema = Type.Object({
   cluster: Type.Object({ name: Type.String(), id: Type.String(), generation: Type.String() }),
   /** The hosts of the inventory. */
   nodes: Type.Array(Type.Object({ host: Type.String(), node: Type.String() })),
+  /** The URLs of the servers, at which a restore on other machines looks for one that still runs. */
+  servers: Type.Optional(Type.Array(Type.String())),
   /** Absent with an external database. */
   snapshot: Type.Optional(fileSchema),
   token: fileSchema,
@@ -69,6 +72,10 @@ export const indexSchema = Type.Object({
   failed: Type.Array(Type.String()),
   /** Those that it leaves out on purpose: excluded ones, and those of other storage. */
   leftOut: Type.Array(Type.String()),
+  /** Where the local volumes among `failed` and `leftOut` were. Absent in the first backups of this format. */
+  unsaved: Type.Optional(
+    Type.Array(Type.Pick(volumeSchema, ['name', 'claim', 'path', 'node', 'isHostPath'])),
+  ),
   /** What `--keep` has spared when this backup was saved. The next save goes on from it. */
   holds: Type.Optional(Type.Array(holdSchema)),
   /** `--keep` has deleted all but its held volumes. The others are in `failed`, so that no fleet takes it for complete. */
@@ -83,6 +90,10 @@ export type BackupIndex = Static<typeof indexSchema>;
 /** The claim, or for a retained volume without one, its PersistentVolume. */
 export function labelOf({ claim, name }: Pick<SavedVolume, 'claim' | 'name'>): string {
   return claim || name;
+}
+
+export function similarClaim(claim: string, claims: readonly string[]): string | undefined {
+  return claims.find((one) => one.endsWith(`/${claim}`)) ?? nearest(claim, claims);
 }
 
 export function filesOfVolume({ archive, secondPass }: SavedVolume): readonly BackupFile[] {

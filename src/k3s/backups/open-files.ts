@@ -7,10 +7,9 @@ import { inspectStream } from '../snapshots/inspect-stream.ts';
 import { tokenThatOpens } from '../snapshots/known-tokens.ts';
 import { fileKeyOf, readLocalSnapshot } from '../snapshots/local-snapshot.ts';
 import { openToken, type TokenKeys, withoutEncryptedSuffix } from '../snapshots/sealed-token.ts';
-import type { Part, RefilledVolume } from '../volumes/rules/refill.ts';
-import { type Backup, damagedFile, requireIntact } from './folder.ts';
+import type { Content, Part } from '../volumes/rules/refill.ts';
+import { type Backup, type Copy, damagedFile, requireIntact } from './folder.ts';
 import { type BackupFile, filesOfVolume, labelOf } from './format.ts';
-import type { Copy } from './needs.ts';
 import { VolumeCheck } from './volume-check.ts';
 
 /**
@@ -65,7 +64,7 @@ export class OpenFiles {
   }
 
   /** The parts must be read in their order. The last one fails at its end if they do not fit together. */
-  contentOf({ backup, saved }: Copy): NonNullable<RefilledVolume['content']> {
+  contentOf({ backup, saved }: Copy): Content {
     const { isGnu, archive, secondPass } = saved;
     const check = new VolumeCheck();
     const plainText = (file: BackupFile): AsyncIterable<Buffer> => this.#read(backup, file, labelOf(saved));

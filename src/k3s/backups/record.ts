@@ -1,9 +1,7 @@
 import { dirname } from 'node:path';
 import { type OperationContext, warn } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
-import type { HostQueries } from '../operation/query-hosts.ts';
 import { readNotes, writeNote } from '../operation/server-notes.ts';
-import { backupRecord, thisMachine } from '../status/last-backup.ts';
 import {
   newestDirectories,
   type SavedDirectories,
@@ -11,21 +9,22 @@ import {
 } from '../volumes/facts/saved-directories.ts';
 import { backupNotRecorded } from './error-codes.ts';
 import type { Backup } from './folder.ts';
-import { recordTarget } from './targets.ts';
+import { backupRecord, thisMachine } from './last-backup.ts';
+import { type Recording, recordTarget } from './targets.ts';
 
 /** What the servers learn of a save or a restore. Each function warns if no server has taken it. */
 
 /** Only a complete backup becomes the last one. */
 export async function recordBackup(
   loaded: LoadedCluster,
-  query: HostQueries,
+  recording: Recording,
   { createdAt, path, cluster: { id: cluster }, failed }: Backup,
   context: OperationContext,
 ): Promise<void> {
   const record = { format: 1, cluster, createdAt, path, machine: thisMachine() };
   const reasons = await Promise.all([
-    recordTarget(loaded, query, { cluster, directory: dirname(path) }),
-    failed.length === 0 ? writeNote(loaded, query, backupRecord, record) : undefined,
+    recordTarget(loaded, recording, { cluster, directory: dirname(path) }),
+    failed.length === 0 ? writeNote(loaded, recording.run, backupRecord, record) : undefined,
   ]);
   const reason = reasons.find((one) => one !== undefined);
   if (reason !== undefined) warn(context, backupNotRecorded({ reason }));
@@ -36,14 +35,20 @@ export type Directories = SavedDirectories['volumes'];
 /** @param update gets the present ones */
 export async function recordDirectories(
   loaded: LoadedCluster,
-  query: HostQueries,
+  recording: Recording,
   update: (present: Directories) => Directories,
   context: OperationContext,
 ): Promise<void> {
-  const { serial, volumes: present } = newestDirectories(await readNotes(loaded, query, savedDirectories));
+  const { serial, volumes: present } = newestDirectories(
+    await readNotes(loaded, recording.query, savedDirectories),
+  );
   const volumes = update(present);
   if (serial === 0 && Object.keys(volumes).length === 0) return;
-  const reason = await writeNote(loaded, query, savedDirectories, { format: 1, serial: serial + 1, volumes });
+  const reason = await writeNote(loaded, recording.run, savedDirectories, {
+    format: 1,
+    serial: serial + 1,
+    volumes,
+  });
   if (reason !== undefined) warn(context, backupNotRecorded({ reason }));
 }
 

@@ -1,8 +1,7 @@
 import { groupBy } from '../../core/grouping.ts';
 import { idOf } from '../volumes/rules/saved-directory.ts';
-import type { Backup } from './folder.ts';
+import type { Backup, Copy } from './folder.ts';
 import { filesOfVolume, type Hold, heldForDays, labelOf, type SavedVolume } from './format.ts';
-import type { Copy } from './needs.ts';
 
 /** Decides what `--keep` deletes. All functions are pure. */
 

@@ -1,12 +1,19 @@
+import { isIP } from 'node:net';
 import pLimit from 'p-limit';
 import { formatDuration } from '../../core/duration-text.ts';
 import { FleetError, usageError } from '../../core/errors.ts';
 import { groupBy } from '../../core/grouping.ts';
 import { formatBytes, nameList } from '../../core/wording.ts';
+import { firstNodeOf } from '../inventory/cluster.ts';
+import { addressOf } from '../inventory/server-addresses.ts';
+import { httpsUrl, listenPortOf } from '../network/api-address.ts';
+import { isLoopback } from '../network/rules/address-kinds.ts';
+import type { K3sNodeView } from '../node-view/node-view.ts';
 import { note, type OperationContext, warn } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import type { HostQueries } from '../operation/query-hosts.ts';
-import { exclusionOf } from '../volumes/begun-anew.ts';
+import { type Machine, machinesOf } from '../restore/observation.ts';
+import { exclusionOf } from '../volumes/disks.ts';
 import { type Claims, volumeDataMissing, volumesBegunAnew } from '../volumes/error-codes.ts';
 import { pinnedVolumes } from '../volumes/facts/pinned-volumes.ts';
 import { groupsOf } from '../volumes/groups.ts';
@@ -22,10 +29,17 @@ import {
   volumesNotSaved,
 } from './error-codes.ts';
 import { probedPods } from './facts.ts';
-import { type BackupIndex, bytesOf, filesOfVolume, labelOf, type SavedVolume } from './format.ts';
-import { similarClaim } from './needs.ts';
+import {
+  type BackupIndex,
+  bytesOf,
+  filesOfVolume,
+  labelOf,
+  type SavedVolume,
+  similarClaim,
+} from './format.ts';
 import type { NewFolder } from './new-folder.ts';
-import { askApi, type Machine, type PlacedVolume, type Survey } from './survey.ts';
+import { askApi, type PlacedVolume } from './storage.ts';
+import type { Survey } from './survey.ts';
 import type { Turn } from './turn.ts';
 
 /** Which volumes a backup has, and what it says about the others. */
@@ -49,7 +63,7 @@ function select(
   accepted: readonly string[],
   context: OperationContext,
 ): Selection {
-  const { machines, volumes, claims, judged } = survey;
+  const { observation, volumes, claims, judged } = survey;
   const labels = volumes.map(labelOf);
   const unknown = accepted.find((claim) => !labels.includes(claim));
   if (unknown !== undefined)
@@ -65,9 +79,9 @@ function select(
   if (excluded.length > 0) note(context, `Left out by backup_exclude: ${nameList(excluded, 12)}.`);
   if (foreign.length > 0) warn(context, storageLeftOut({ claims: foreign }));
   const wanted = volumes.filter(({ claim }) => !isExcluded(claim));
-  for (const { host, node, failed } of machines)
-    if (failed !== undefined && !wanted.some((volume) => volume.node === node))
-      warn(context, { ...hostLeftOut({ host: host.name, reason: failed.message }), host: host.name });
+  for (const { host, node, failed } of observation.silent)
+    if (!wanted.some((volume) => volume.node === node))
+      warn(context, { ...hostLeftOut({ host, reason: failed?.message ?? 'a query has failed' }), host });
   const groups: Selection['groups'][number][] = [];
   const failures = unbound.map(({ claim, volume: name }): Failure => {
     const volumes = [{ name, claim }];
@@ -78,23 +92,24 @@ function select(
   });
   for (const onNode of groupBy(wanted, ({ node }) => node)) {
     const { node } = onNode[0];
-    const machine = machines.find((one) => one.node === node);
-    const host = machine?.host.name;
-    if (machine === undefined || machine.failed !== undefined) {
-      const problem = nodeNotReached({ volumes: onNode, node, reason: machine?.failed?.message });
+    const machine = machinesOf(observation).find((one) => one.node === node);
+    if (machine === undefined) {
+      const { host, failed } = observation.silent.find((one) => one.node === node) ?? {};
+      const problem = nodeNotReached({ volumes: onNode, node, reason: failed?.message });
       failures.push({ volumes: onNode, error: new FleetError({ ...problem, host }) });
       continue;
     }
-    const missing = onNode.filter(({ path }) => machine.contents.get(path) === 'missing');
+    const { host } = machine;
+    const missing = judged.filter((one) => one.host === host && one.loss === 'missing');
     if (missing.length > 0) {
-      const lost = missing.map(({ name, claim, path }) => ({ claim: claim || name, path, host }));
+      const lost = missing.map(({ name, claim, path }) => ({ name, claim: claim || name, path, host }));
       failures.push({
         volumes: missing,
         error: new FleetError({ ...volumeDataMissing({ volumes: lost }), host }),
       });
     }
     const anew = judged.filter(
-      (one) => one.host === host && one.hasBegunAnew && !accepted.includes(labelOf(one)),
+      (one) => one.host === host && one.loss === 'begun anew' && !accepted.includes(labelOf(one)),
     );
     if (anew.length > 0)
       failures.push({
@@ -118,7 +133,7 @@ export function previewVolumes(
 ): readonly FleetError[] {
   const { groups, failures } = select(loaded, survey, accepted, context);
   for (const { machine, volumes } of groups)
-    note(context, `${machine.host.name}: would save ${claimsText(volumes)}`);
+    note(context, `${machine.host}: would save ${claimsText(volumes)}`);
   return failures.map(({ error }) => error);
 }
 
@@ -135,7 +150,8 @@ interface Saving {
   readonly turn: Pick<Turn, 'despiteRuns'>;
 }
 
-interface SavedVolumes extends Pick<BackupIndex, 'nodes' | 'volumes' | 'failed' | 'leftOut'> {
+interface SavedVolumes
+  extends Pick<BackupIndex, 'nodes' | 'servers' | 'unsaved' | 'volumes' | 'failed' | 'leftOut'> {
   readonly errors: readonly FleetError[];
   /** The claims of the cluster, and the names of its PersistentVolumes. */
   readonly existing: ReadonlySet<string>;
@@ -152,7 +168,9 @@ export async function saveVolumes(
 ): Promise<SavedVolumes> {
   const { query } = saving;
   const { groups, leftOut, failures: known } = select(loaded, survey, accepted, context);
-  await Promise.all(survey.machines.map((machine) => removeLeftovers(loaded, query, machine, survey)));
+  await Promise.all(
+    machinesOf(survey.observation).map((machine) => removeLeftovers(loaded, query, machine, survey)),
+  );
   const saved: SavedVolume[] = [];
   const failures = [...known];
   const listPods = () => turn.despiteRuns(() => askApi(query, server, probedPods));
@@ -161,16 +179,15 @@ export async function saveVolumes(
     for (const { machine, volumes } of onNode) {
       if (stop.signal.aborted || context.signal.aborted) return;
       const { host, node: nodeName } = machine;
-      note(context, `${host.name}: saving ${claimsText(volumes)}`);
+      note(context, `${host}: saving ${claimsText(volumes)}`);
       try {
-        const [node, { judged }] = [nodeViewOf(loaded, host), survey];
+        const [node, { judged }] = [viewNamed(loaded, host), survey];
         const copied = await turn.despiteRuns(() =>
           copyVolumes({ ...saving, node, nodeName, volumes, judged, listPods }),
         );
         saved.push(...copied.volumes);
-        note(context, `${host.name}: ${savedText(copied)}`);
-        if (copied.volumes.some(({ isGnu }) => !isGnu))
-          warn(context, copyIsPlain({ host: host.name, volumes }));
+        note(context, `${host}: ${savedText(copied)}`);
+        if (copied.volumes.some(({ isGnu }) => !isGnu)) warn(context, copyIsPlain({ host, volumes }));
       } catch (cause) {
         if (
           !(cause instanceof FleetError) ||
@@ -183,19 +200,28 @@ export async function saveVolumes(
         // The claim of a job may have been deleted meanwhile.
         const remaining = await askApi(query, server, pinnedVolumes).catch(() => survey.pinned);
         if (remaining.some(({ name }) => volumes.some((one) => one.name === name)))
-          failures.push({ volumes, error: notSaved(volumes, cause).within({ host: host.name }) });
+          failures.push({ volumes, error: notSaved(volumes, cause).within({ host }) });
       }
     }
   };
   await pLimit(hasPassphrase ? 1 : nodesAtOnce).map(
-    groupBy(groups, ({ machine }) => machine.host.name),
+    groupBy(groups, ({ machine }) => machine.host),
     saveAll,
   );
   return {
-    nodes: survey.machines.map(({ host, node }) => ({ host: host.name, node })),
+    ...placesOf(loaded, survey),
     volumes: saved.sort((one, other) => one.claim.localeCompare(other.claim)),
     failed: failures.flatMap(({ volumes }) => volumes.map(labelOf)),
     leftOut: [...leftOut],
+    unsaved: survey.volumes
+      .filter(({ name }) => !saved.some((one) => one.name === name))
+      .map(({ name, claim, path, node, manifest }) => ({
+        name,
+        claim,
+        path,
+        node,
+        isHostPath: manifest.spec.hostPath !== undefined,
+      })),
     errors: failures.map(({ error }) => error),
     existing: new Set([
       ...survey.claims.map(({ claim }) => claim),
@@ -204,20 +230,42 @@ export async function saveVolumes(
   };
 }
 
+function viewNamed(loaded: LoadedCluster, host: string): K3sNodeView {
+  return nodeViewOf(loaded, firstNodeOf(loaded.cluster())).peer(host);
+}
+
+function placesOf(loaded: LoadedCluster, { observation }: Survey): Pick<BackupIndex, 'nodes' | 'servers'> {
+  const all = [...machinesOf(observation), ...observation.silent];
+  const nodes = loaded.cluster().nodes.flatMap(({ name }) => all.filter(({ host }) => host === name));
+  const servers = loaded.cluster().servers.flatMap((host) => {
+    const { node } = observation.servers.find((one) => one.host === host.name) ?? {};
+    const own = observation.nodes?.find(({ name }) => name === node);
+    const addresses =
+      own === undefined
+        ? []
+        : [...own.addresses.filter((one) => isIP(one) !== 0), addressOf(host)].filter(
+            (one) => !isLoopback(one),
+          );
+    return [...new Set(addresses)].map((address) =>
+      httpsUrl(address, listenPortOf(nodeViewOf(loaded, host))),
+    );
+  });
+  return { nodes: nodes.map(({ host, node }) => ({ host, node })), servers };
+}
+
 /** What is left stays for the next save or `fleet repair`. */
 async function removeLeftovers(
   loaded: LoadedCluster,
   query: HostQueries,
-  { host, failed }: Machine,
+  { host }: Machine,
   { pinned }: Survey,
 ): Promise<void> {
-  if (failed !== undefined) return;
-  const node = nodeViewOf(loaded, host);
+  const node = viewNamed(loaded, host);
   const fact = workFolders(node, pinned);
-  const folders = (await query.host(host.name, [fact])).of(fact) ?? [];
+  const folders = (await query.host(host, [fact])).of(fact) ?? [];
   if (folders.length === 0) return;
   await query
-    .session(host.name)
+    .session(host)
     .runBeside(removeWorkFolders(node, folders), { deadlineMs: 600_000 })
     .catch(() => {});
 }

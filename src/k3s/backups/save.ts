@@ -21,7 +21,7 @@ import {
   type ServerState,
   type ServerStates,
 } from '../snapshots/server-states.ts';
-import { exclusionOf } from '../volumes/begun-anew.ts';
+import { exclusionOf } from '../volumes/disks.ts';
 import { backupIncomplete, databaseLeftOut, noKeyForBackup, snapshotLeft } from './error-codes.ts';
 import { expire, planExpiry } from './expire.ts';
 import type { Backup } from './folder.ts';
@@ -31,7 +31,7 @@ import { quietly } from './quietly.ts';
 import { type Directories, directoriesIn, recordBackup, recordDirectories } from './record.ts';
 import { previewVolumes, saveVolumes } from './save-volumes.ts';
 import { folderNameOf, surveyCluster } from './survey.ts';
-import { requireTarget } from './targets.ts';
+import { type Recording, requireTarget } from './targets.ts';
 import { inTurn, type Turn } from './turn.ts';
 
 export interface SaveOptions extends PlaybookOptions, TokenKeys {
@@ -185,9 +185,13 @@ async function finish(
     const all = Object.entries({ ...directoriesIn(earlier), ...present, ...directoriesIn([backup]) });
     return Object.fromEntries(all.filter(([name]) => wanted.includes(name)));
   };
+  const recording: Recording = {
+    query,
+    run: (host, script) => query.session(host).runScript(script, 60_000),
+  };
   await Promise.all([
-    recordBackup(loaded, query, backup, context),
-    recordDirectories(loaded, query, update, context),
+    recordBackup(loaded, recording, backup, context),
+    recordDirectories(loaded, recording, update, context),
   ]);
   const undeleted = retention === undefined ? [] : await expire(retention, context);
   const incomplete = errors.length === 0 ? [] : [new FleetError(backupIncomplete(backup))];

@@ -7,10 +7,10 @@ import { serverNote } from '../facts/server-notes.ts';
 import { type OperationContext, warn } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import { type HostQueries, queryHosts } from '../operation/query-hosts.ts';
-import { readNotes, writeNote } from '../operation/server-notes.ts';
-import { backupRecord, thisMachine } from '../status/last-backup.ts';
+import { type RunScript, readNotes, writeNote } from '../operation/server-notes.ts';
 import { initNotNeeded, targetEmptied } from './error-codes.ts';
 import { type Backup, findBackups } from './folder.ts';
+import { backupRecord, thisMachine } from './last-backup.ts';
 
 /** The servers know where each control node has saved, so that a disk that is not mounted does not get its backups on the system disk. */
 
@@ -69,16 +69,22 @@ export async function requireTarget(
   return own;
 }
 
+/** How the notes of the servers are read and written. */
+export interface Recording {
+  readonly query: HostQueries;
+  readonly run: RunScript;
+}
+
 /** @returns the reason if no server has taken it */
 export async function recordTarget(
   loaded: LoadedCluster,
-  query: HostQueries,
+  { query, run }: Recording,
   target: Target,
 ): Promise<string | undefined> {
   const known = (await readNotes(loaded, query, knownTargets)).flatMap(({ targets }) => targets);
   const all = [{ ...target, machine: thisMachine() }, ...known];
   const targets = new Map(all.map((one) => [JSON.stringify([one.cluster, one.machine, one.directory]), one]));
-  return writeNote(loaded, query, knownTargets, {
+  return writeNote(loaded, run, knownTargets, {
     format: 1,
     targets: [...targets.values()].slice(0, mostTargets),
   });

@@ -1,11 +1,11 @@
 import { declareError, type ProblemTexts, wordedForLibrary } from '../../core/declare-error.ts';
 import { quote } from '../../core/shell.ts';
-import { oneLine } from '../../core/wording.ts';
+import { nameList, oneLine } from '../../core/wording.ts';
 import { listed } from '../../core/words.ts';
 import type { Revision } from '../checkout/checkout.ts';
 import { gitMissing } from '../checkout/error-codes.ts';
 import { clusterRecordFormat, type RestoreRecord, type RotationRecord } from '../facts/cluster-record.ts';
-import { clusterDataLost } from '../planner/error-codes.ts';
+import { clusterDataLost, noServerReady } from '../planner/error-codes.ts';
 import { twoClusters } from '../rules/error-codes.ts';
 import { clusterRecordPath, defaultDataFolder } from '../rules/paths.ts';
 import { recoverCall, recoverCommand } from '../rules/recovery-advice.ts';
@@ -140,7 +140,7 @@ export const restoreUnfinished = declareError('RESTORE_UNFINISHED', {
 export const restoreNotJoined = restoreUnfinished.variant({
   message: ({ snapshot, on }: Restore) =>
     `the restore of ${oneLine(snapshot)} has started on ${on}, and not all nodes are known to have joined`,
-  fix: 'Finish it: `fleet up`. That keeps the changes since the restore.',
+  fix: 'Finish it: run the same restore again, or `fleet up`. Both keep the changes since the restore.',
   example: exampleRestore,
 });
 
@@ -250,6 +250,16 @@ export const allDatabasesLost = clusterDataLost.variant({
     fix: 'Check that the right disks are mounted. If the data is lost, call restoreSnapshot or restoreBackup. Without either, call reset with the option keepVolumes, then apply; see docs/recovery.md.',
   },
   example: examplePlaces,
+});
+
+const replaceServers =
+  'If a server is only off or cut off, bring it back: nothing is lost. If all are lost for good, install a new machine, and put it in their place in the inventory.';
+
+export const allServersSilent = noServerReady.variant({
+  message: ({ servers }: { servers: readonly string[] }) => `no server answers: ${nameList(servers, 12)}`,
+  fix: `${replaceServers} Then, before fleet up, run fleet backup restore DIR, or with only a snapshot fleet snapshot restore FILE.`,
+  library: { fix: `${replaceServers} Then call restoreBackup or restoreSnapshot before apply.` },
+  example: { servers: ['server1'] },
 });
 
 export const databaseLost = declareError('SERVER_DATA_LOST', {

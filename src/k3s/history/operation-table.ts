@@ -7,9 +7,11 @@ import {
   type IdentifiedServer,
   withLostDatabase,
 } from '../planner/cluster-identity.ts';
+import { clusterDataLost, clusterElsewhere } from '../planner/error-codes.ts';
 import { twoClusters } from '../rules/error-codes.ts';
 import {
   allDatabasesLost,
+  allServersSilent,
   bindingUnfinished,
   caRotationInterrupted,
   clusterReplaced,
@@ -173,7 +175,9 @@ export function conditionsOf(identity: ClusterIdentity): readonly Condition[] {
   // A restore moves the databases away on purpose.
   const isReplacing = restore !== undefined && restore.phase !== 'started';
   const lost =
-    isLost && !isReplacing ? ofServers('lost', missing, (places) => allDatabasesLost({ places })) : [];
+    isLost && !isReplacing
+      ? [...ofOrphans(identity), ...ofServers('lost', missing, (places) => allDatabasesLost({ places }))]
+      : [];
   return [
     ...unmounted,
     ...(replaced.length === 0
@@ -189,6 +193,13 @@ export function conditionsOf(identity: ClusterIdentity): readonly Condition[] {
       ? []
       : ofServers('missing', missing, (places) => databaseLost({ places }))),
   ];
+}
+
+/** A new cluster has another CA, so the agents could not join it, and nothing that runs on them would be in it. */
+function ofOrphans({ orphans, servers }: ClusterIdentity): readonly Condition[] {
+  if (orphans === undefined) return [];
+  const lost = clusterDataLost({ ...orphans, servers: servers.map(({ host }) => host) });
+  return [{ name: 'lost', problem: orphans.areServed ? clusterElsewhere() : lost }];
 }
 
 function ofServers(
@@ -262,6 +273,13 @@ function operationConditions({
       operation: { name: `remove ${move.from.host}`, phase: move.phase },
     });
   return open;
+}
+
+/** No row of the table, because each command reports the failed logins itself. It says what to do if they stay so. */
+export function whyAllSilent({ observed, servers }: ClusterIdentity): DeclaredProblem | undefined {
+  return servers.length === 0 && observed.size > 0
+    ? allServersSilent({ servers: [...observed.keys()] })
+    : undefined;
 }
 
 export interface Admission {

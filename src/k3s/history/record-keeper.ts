@@ -13,11 +13,14 @@ import {
   type ConditionName,
   conditionsOf,
   dataRefusal,
+  whyAllSilent,
 } from './operation-table.ts';
 
 export interface KeeperOptions {
   /** The query of each server. */
   readonly facts: ReadonlyMap<string, AnyFact<ServerIdentity>>;
+  /** Adds what the agents know. */
+  readonly withOrphans: (identity: ClusterIdentity, run: RolloutRun) => Promise<ClusterIdentity>;
   readonly activity: Activity;
   /** `up --force-bootstrap`: the cluster of the records is given up if no server has it any more. */
   readonly acceptsNewCluster: boolean;
@@ -47,7 +50,7 @@ export class RecordKeeper {
         [...this.options.facts].map(async ([host, fact]) => [host, await run[how](host, fact)] as const),
       ),
     );
-    const identity = identifyCluster(observed);
+    const identity = await this.options.withOrphans(identifyCluster(observed), run);
     const isGivenUp =
       this.options.acceptsNewCluster &&
       conditionsOf(identity).some(({ name }) => name === 'lost' || name === 'replaced');
@@ -63,6 +66,8 @@ export class RecordKeeper {
     const { refusal, warnings } = admission(this.options.activity, this.#identity, hostsOf(run));
     if (refusal !== undefined) throw new FleetError(refusal);
     for (const warning of warnings) run.warn(warning);
+    const silent = whyAllSilent(this.#identity);
+    if (silent !== undefined && this.options.activity === 'up') run.warn(silent);
   }
 
   /** For the end of a run, such as a disk that is missing after a reboot. */

@@ -7,6 +7,7 @@ import { k3sNode } from '../node-view/node.ts';
 import { existingContexts, identityOf } from './context-choice.ts';
 import { kubeconfigFiles, type LocalKubeconfig, localKubeconfig, localOf } from './facts/local-kubeconfig.ts';
 import { adminExpiry, isSameCluster } from './rules/admin-credentials.ts';
+import { clustersUsingEntry } from './rules/kubeconfig-clusters.ts';
 
 /** A context that fleet wrote on the control node. */
 export interface AdminContext {
@@ -35,6 +36,16 @@ export function adminContexts(
     const expires = adminExpiry(text, name);
     return expires === undefined ? [] : { name, path, text, expires };
   });
+}
+
+/** The URLs of the contexts that have one of the cluster's names. */
+export async function contextServers(host: HostView): Promise<readonly string[]> {
+  const local = await readableKubeconfig(host).read();
+  const serversOf = (all: LocalKubeconfig): readonly string[] =>
+    existingContexts(all, identityOf(k3sNode(host), host, []))
+      .flatMap(({ name }) => clustersUsingEntry(localOf(name, all).text?.reveal() ?? '', name))
+      .flatMap(({ server }) => server ?? []);
+  return local === undefined ? [] : orElse(() => serversOf(local), []);
 }
 
 /**

@@ -141,6 +141,8 @@ const conflictWording = {
 export const contextTaken = declareError('CONTEXT_TAKEN', {
   explanation: 'The kubeconfig has a context of this name for another cluster.',
   ...conflictWording,
+  fix: (conflict) =>
+    `If these machines replace the lost servers of that cluster, run fleet backup restore DIR, and not fleet up. If this is another cluster: ${conflictWording.fix(conflict)}`,
 });
 
 export const contextTakenMeanwhile = targetKeptChanging.variant(conflictWording);

@@ -27,7 +27,7 @@ export const claimsCreatedEmpty = declareError('CLAIMS_EMPTY', {
     'Objects of a manifest were deleted from the cluster, and `fleet up` creates them again. That does not bring back the data of their claims. This is a warning.',
   message: ({ claims }: { claims: readonly string[] }) => `new claims are empty: ${nameList(claims)}`,
   fix: ({ claims }) =>
-    `To restore the data of one: fleet backup restore DIR --claim ${claims[0]}. A volume with the reclaim policy Retain may still have it: sudo k3s kubectl get pv`,
+    `To restore the data of one: fleet backup restore DIR --claim ${claims[0]}. For all of a namespace: --claim 'NAMESPACE/*'. A volume with the reclaim policy Retain may still have it: sudo k3s kubectl get pv`,
   example: { claims: ['shop/data-db-0'] },
 });
 

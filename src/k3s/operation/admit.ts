@@ -4,7 +4,8 @@ import { type Activity, admission } from '../history/operation-table.ts';
 import { type ClusterIdentity, identifyCluster } from '../planner/cluster-identity.ts';
 import { type OperationContext, warn } from './context.ts';
 import { type LoadedCluster, nodeViewOf } from './loaded-cluster.ts';
-import { queryHosts } from './query-hosts.ts';
+import { withOrphans } from './orphans.ts';
+import { queryEach, withHostQueries } from './query-hosts.ts';
 
 /** Asks the operation table before an operation has a run, or for one that has none. */
 
@@ -15,12 +16,12 @@ export function admit(activity: Activity, identity: ClusterIdentity, context?: O
   if (context !== undefined) for (const warning of warnings) warn(context, warning);
 }
 
-export async function queryIdentity(
-  loaded: LoadedCluster,
-  context: OperationContext,
-): Promise<ClusterIdentity> {
-  const servers = await queryHosts(loaded, context, loaded.cluster().servers, (host) => ({
-    identity: serverIdentity(nodeViewOf(loaded, host).settings),
-  }));
-  return identifyCluster(new Map(servers.map(({ host, facts }) => [host.name, facts.identity])));
+export function queryIdentity(loaded: LoadedCluster, context: OperationContext): Promise<ClusterIdentity> {
+  return withHostQueries(loaded, context, { asRoot: true }, async (query) => {
+    const servers = await queryEach(query, loaded.cluster().servers, (host) => ({
+      identity: serverIdentity(nodeViewOf(loaded, host).settings),
+    }));
+    const identity = identifyCluster(new Map(servers.map(({ host, facts }) => [host.name, facts.identity])));
+    return withOrphans(loaded, identity, query);
+  });
 }

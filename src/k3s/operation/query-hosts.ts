@@ -150,6 +150,11 @@ export class HostQueries {
     };
   }
 
+  /** `undefined` if the host is unreachable. */
+  async ask<Value>(host: string, fact: AnyFact<Value>): Promise<Value | undefined> {
+    return (await this.host(host, [fact])).of(fact);
+  }
+
   host(
     host: string,
     facts: readonly (AnyFact<unknown> | undefined)[],

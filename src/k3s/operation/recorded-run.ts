@@ -10,6 +10,7 @@ import { settingsOf } from '../inventory/settings.ts';
 import { parseVersion } from '../rules/version.ts';
 import { note, type OperationContext } from './context.ts';
 import { type LoadedCluster, nodeViewOf, selectedNodes } from './loaded-cluster.ts';
+import { withOrphans } from './orphans.ts';
 import type { PlaybookOptions, PlaybookRun } from './playbook-run.ts';
 
 /** The command of each bundled playbook with another name. */
@@ -72,6 +73,7 @@ export function recordedRun(
           : (commands[playbook.bundled ?? ''] ?? run.command),
       keeper: new RecordKeeper({
         facts: new Map(servers.map((host) => [host.name, serverIdentity(nodeViewOf(loaded, host).settings)])),
+        withOrphans: (identity, reader) => withOrphans(loaded, identity, reader),
         activity,
         acceptsNewCluster: activity === 'up' && options.forceBootstrap === true,
       }),

@@ -15,6 +15,7 @@ import {
   Interrupted,
   note,
   type OperationContext,
+  type PlanReady,
   unlessAborted,
   warn,
 } from './context.ts';
@@ -33,8 +34,6 @@ export interface PreparedRun extends Omit<RunOptions, 'emit' | 'signal'> {
   readonly recorder?: HistoryRecorder;
   /** See `Run.apply`. Default: only if the user gives the name of the cluster. */
   readonly mayDeleteData?: boolean;
-  /** It stands for runs that follow: it is planned and approved, and its apply does nothing. */
-  readonly isOutline?: true;
   /** Looks at the hosts once more, before the run's connections are closed. */
   readonly afterwards?: (outcome: RunOutcome, reader: FactReader) => Promise<void>;
 }
@@ -109,28 +108,85 @@ export async function confirmAndApply(
   });
 }
 
+interface ConfirmTexts {
+  /** For the error without a name: `fleet reset destroys a cluster` */
+  readonly summary: string;
+  readonly question: string;
+}
+
 /**
  * Like `confirmAndApply`, and always requires the name of the cluster, so that the wrong one is not destroyed.
- * @param texts.summary for the error without a name: `fleet reset destroys a cluster`
  * @throws FleetError NOBODY_TO_ASK or WRONG_CLUSTER
  */
 export async function confirmByNameAndApply(
   prepared: NamedRun,
-  { summary, question }: { readonly summary: string; readonly question: string },
+  { summary, question }: ConfirmTexts,
   options: ApprovalOptions,
   context: OperationContext,
 ): Promise<RunOutcome> {
   if (options.dryRun || options.clusterName !== undefined)
     return confirmAndApply(prepared, question, options, context);
-  const clusterName = await prepared.shownName();
-  const { confirm } = context;
+  return applyIfConfirmed(
+    prepared,
+    context,
+    await askingForName(prepared, { summary, question }, options, context),
+  );
+}
+
+/** Resolves with yes, no, or a name of the cluster. */
+type Ask = (request: Omit<ConfirmRequest, 'question'>) => Promise<boolean | string>;
+
+/** @throws FleetError NOBODY_TO_ASK */
+async function askingForName(
+  { shownName }: Pick<NamedRun, 'shownName'>,
+  { summary, question }: ConfirmTexts,
+  { approved }: ApprovalOptions,
+  { confirm }: OperationContext,
+): Promise<Ask> {
+  const clusterName = await shownName();
   const nameNeeded = clusterNameNeeded({ summary, clusterName });
-  if (options.approved || confirm === undefined) throw usageError(nameNeeded);
-  return applyIfConfirmed(prepared, context, async (request) => {
+  if (approved || confirm === undefined) throw usageError(nameNeeded);
+  return async (request) => {
     const answer = await confirm({ ...request, question, clusterName });
     if (answer === true) throw usageError(nameNeeded);
     return answer;
-  });
+  };
+}
+
+/**
+ * As `confirmByNameAndApply`, for a plan whose runs the caller starts. With `approved` only its dangers are shown.
+ * @returns whether the plan may be applied
+ * @throws FleetError NOBODY_TO_ASK or WRONG_CLUSTER
+ */
+export async function confirmByName(
+  cluster: Pick<NamedRun, 'shownName' | 'command'>,
+  plan: readonly StampedEvent[],
+  texts: ConfirmTexts,
+  options: ApprovalOptions,
+  context: OperationContext,
+): Promise<boolean> {
+  const { dryRun, approved, clusterName } = options;
+  const { confirm } = context;
+  const show = (purpose: PlanReady['purpose']): void =>
+    context.emit({ kind: 'plan-ready', events: plan, purpose });
+  if (dryRun) {
+    show('result');
+    return false;
+  }
+  await withGivenName(cluster, options);
+  const ask: Ask | undefined =
+    clusterName === undefined
+      ? await askingForName(cluster, texts, options, context)
+      : confirm && (async (request) => (await confirm({ ...request, question: texts.question })) === true);
+  if (approved) {
+    show('apply');
+    return true;
+  }
+  if (ask === undefined) throw usageError(nobodyToConfirm(cluster));
+  show('confirm');
+  const answer = await unlessAborted(context.signal, () => ask({ plan, hasFailedHosts: false }));
+  if (typeof answer === 'string') await withGivenName(cluster, { clusterName: answer });
+  return answer !== false;
 }
 
 function dataDeletedIn(plan: readonly StampedEvent[]): readonly string[] {
@@ -138,10 +194,10 @@ function dataDeletedIn(plan: readonly StampedEvent[]): readonly string[] {
 }
 
 /** The only way in which one of fleet's operations gets `mayDeleteData`. @throws FleetError WRONG_CLUSTER */
-async function withGivenName(
-  prepared: NamedRun,
+async function withGivenName<Named extends Pick<NamedRun, 'shownName'>>(
+  prepared: Named,
   { clusterName: given }: Pick<ApprovalOptions, 'clusterName'>,
-): Promise<NamedRun> {
+): Promise<Named> {
   if (given === undefined) return prepared;
   const clusterName = await prepared.shownName();
   if (given !== clusterName) throw usageError(wrongCluster({ clusterName, answer: given }));
@@ -172,12 +228,7 @@ export async function verifyAndApply(
   });
 }
 
-/** @param ask returns yes, no, or a name of the cluster */
-function applyIfConfirmed(
-  prepared: NamedRun,
-  context: OperationContext,
-  ask: (request: Omit<ConfirmRequest, 'question'>) => Promise<boolean | string>,
-): Promise<RunOutcome> {
+function applyIfConfirmed(prepared: NamedRun, context: OperationContext, ask: Ask): Promise<RunOutcome> {
   return withRun(prepared, context, async (run) => {
     prepared.recorder?.expectApply();
     const planned = await run.plan();
@@ -238,7 +289,6 @@ async function withRun(
     const outcome = await use({
       plan: async () => outcomeOf(await run.plan()),
       apply: async (approval, mayDeleteData = prepared.mayDeleteData) => {
-        if (prepared.isOutline) return { status: 'changed', errors: [], plan };
         if (prepared.recorder !== undefined) prepared.recorder.approval = approval;
         journal = startJournal(run.id, context);
         record = (event) => journal?.append(event);

@@ -1,4 +1,5 @@
-import { sh } from '../../core/shell.ts';
+import { type ShellScript, sh } from '../../core/shell.ts';
+import type { Answer } from '../../ssh/connection.ts';
 import type { ServerNote } from '../facts/server-notes.ts';
 import { replaceFileFunction } from '../facts/start-guard.ts';
 import { fleetFolder } from '../rules/paths.ts';
@@ -18,25 +19,25 @@ export async function readNotes<Value>(
   return (await Promise.all(notes)).filter((one) => one !== undefined);
 }
 
+/** Runs a script on a host, as root. */
+export type RunScript = (host: string, script: ShellScript) => Promise<Answer>;
+
 /** On each reachable server with k3s. @returns the reason if none has taken it */
 export async function writeNote<Value>(
   loaded: LoadedCluster,
-  query: HostQueries,
+  run: RunScript,
   { path }: ServerNote<Value>,
   value: Value,
 ): Promise<string | undefined> {
   const script = sh`${replaceFileFunction}
 [ -d ${fleetFolder} ] || [ -d /etc/rancher/k3s ] || { echo 'k3s is not installed' >&2; exit 1; }
-replace_file ${path} 0600`;
+printf '%s\\n' ${JSON.stringify(value)} | replace_file ${path} 0600`;
   const reasons = await Promise.all(
     loaded.cluster().servers.map(({ name }) =>
-      query
-        .session(name)
-        .runBeside(script, { deadlineMs: 60_000, stdin: `${JSON.stringify(value)}\n` })
-        .then(
-          ({ code, stderr }) => (code === 0 ? undefined : stderr.trim()),
-          ({ message }: Error) => message,
-        ),
+      run(name, script).then(
+        ({ code, stderr }) => (code === 0 ? undefined : stderr.trim()),
+        ({ message }: Error) => message,
+      ),
     ),
   );
   return reasons.includes(undefined) ? undefined : reasons[0];

@@ -40,6 +40,14 @@ export interface ClusterIdentity {
   readonly split?: { readonly of: 'clusters' | 'generations'; readonly sides: Sides };
   /** The servers that run another cluster than their records name. */
   readonly replaced: readonly string[];
+  /** Set by `withOrphans`: every server is an empty machine, and these agents have joined a cluster. */
+  readonly orphans?: {
+    readonly agents: readonly string[];
+    /** The directory of their volumes. */
+    readonly storage: string;
+    /** An API answers them, so their server is only missing from the inventory. */
+    readonly areServed: boolean;
+  };
   /** Servers that were reset by hand, and the members from before. Only a start shows whether that has begun a generation. */
   readonly pendingReset?:
     | { readonly reset: readonly string[]; readonly oldMembers: readonly string[] }

@@ -27,8 +27,6 @@ export interface DesiredCluster {
   readonly servers: readonly DesiredNode[];
   readonly agents: readonly DesiredNode[];
   readonly datastore: Datastore;
-  /** Of local volumes. Default: that of k3s. */
-  readonly storageDirectory?: string | undefined;
   /** The servers are managed elsewhere, and `servers` is empty. */
   readonly hasOutsideServers?: true;
 }
@@ -107,8 +105,6 @@ export interface ObservedCluster {
   readonly nodes: readonly ObservedNode[] | undefined;
   /** Servers (inventory names) whose own `/readyz` is ok. */
   readonly readyApis: readonly string[];
-  /** Agents that have joined a cluster, by inventory name. Queried only if no server has data. */
-  readonly joinedAgents?: readonly string[];
 }
 
 /** Rollout options from the inventory and the command line. */

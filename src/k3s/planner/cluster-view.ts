@@ -35,7 +35,6 @@ export interface ClusterView {
   /** `undefined` if no API answers. */
   readonly nodes: readonly ObservedNode[] | undefined;
   readonly readyApis: ReadonlySet<string>;
-  readonly joinedAgents: readonly string[];
 }
 
 /** @throws FleetError K3S_VERSION_FORM if the inventory's version is not valid */
@@ -72,7 +71,6 @@ export function viewOf(desired: DesiredCluster, observed: ObservedCluster, polic
     strangers: observed.nodes?.filter(({ name }) => !known.has(name)) ?? [],
     nodes: observed.nodes,
     readyApis: new Set(observed.readyApis),
-    joinedAgents: observed.joinedAgents ?? [],
   };
 }
 

@@ -5,7 +5,6 @@ import {
   type ObservedServer,
   whySeveralClusters,
 } from '../rules/membership.ts';
-import { defaultDataFolder } from '../rules/paths.ts';
 import type { RefusedCluster } from './cluster-plan.ts';
 import {
   type ClusterView,
@@ -17,7 +16,6 @@ import {
 } from './cluster-view.ts';
 import {
   bootstrapWithUnreachableHosts,
-  clusterDataLost,
   clusterElsewhere,
   datastoreAdded,
   datastoreRemoved,
@@ -101,23 +99,10 @@ function whyNotBootstrap(view: ClusterView): RefusedCluster | undefined {
   const unreachable = [...view.servers, ...view.agents.filter(({ inLimit }) => inLimit)].filter(
     ({ observed }) => observed === undefined,
   );
-  if (unreachable.length === 0) return isShared ? undefined : whyAgentsWouldBeLost(view);
+  if (unreachable.length === 0) return undefined;
   return refused(
     bootstrapWithUnreachableHosts({ unreachable: hostsOf(unreachable), hasExternalDatastore: isShared }),
     unreachable[0]?.host,
-  );
-}
-
-/** A new cluster has another CA, so the agents could not join it, and nothing that runs on them would be in it. */
-function whyAgentsWouldBeLost({ joinedAgents, servers, desired }: ClusterView): RefusedCluster | undefined {
-  if (joinedAgents.length === 0) return undefined;
-  return refused(
-    clusterDataLost({
-      agents: joinedAgents,
-      servers: hostsOf(servers),
-      storage: desired.storageDirectory ?? `${defaultDataFolder}/storage`,
-    }),
-    servers[0]?.host,
   );
 }
 

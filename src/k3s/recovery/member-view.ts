@@ -2,10 +2,10 @@ import type { RestoreRecord } from '../facts/cluster-record.ts';
 import { type EtcdMember, votingNodes } from '../facts/etcd-members.ts';
 import type { ClusterIdentity, IdentifiedServer } from '../planner/cluster-identity.ts';
 import { hasOutdatedToken } from '../planner/outdated-token.ts';
+import type { Observation, ObservedServer } from '../restore/observation.ts';
 import type { GoneMachine } from '../restore/rules/recovery-decision.ts';
 import { quorumOf } from '../rules/quorum.ts';
 import type { MemberFault } from '../rules/recovery-advice.ts';
-import type { ObservedNodes, ObservedServer } from './observed-nodes.ts';
 
 /** Matches the servers with the members of etcd. Pure functions. */
 
@@ -29,13 +29,13 @@ export interface MemberView {
   /** Servers that may have continued alone after a reset by hand. */
   readonly apart: readonly Server[];
   /** The unreachable hosts, with the Node names and addresses that the cluster knows. */
-  readonly silent: ObservedNodes['silent'];
+  readonly silent: Observation['silent'];
   /** Members that belong to no host of the inventory. */
   readonly unlisted: readonly GoneMachine[];
   readonly open: RestoreRecord | undefined;
 }
 
-export function memberView(observed: ObservedNodes, identity: ClusterIdentity): MemberView {
+export function memberView(observed: Observation, identity: ClusterIdentity): MemberView {
   const { restore, rotation } = identity.shared.operation;
   const open = restore?.recovery && restore;
   const installed = identity.servers.flatMap(({ host, state, database, setting, record, member }) => {

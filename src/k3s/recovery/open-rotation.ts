@@ -1,7 +1,7 @@
 import type { Secret } from '../../core/secrets/secret.ts';
+import type { Observation } from '../restore/observation.ts';
 import type { DataPlan } from '../restore/rules/recovery-decision.ts';
 import { passwordOf } from '../rules/membership.ts';
-import type { ObservedNodes } from './observed-nodes.ts';
 
 /** What an unfinished rotation adds to a recovery. k3s loads new credentials only at its start, and nobody can join it with them before. */
 export interface RotationWork {
@@ -13,7 +13,7 @@ export interface RotationWork {
 
 /** @param startToken the token with which the source would start */
 export function rotationWork(
-  { identity, servers }: ObservedNodes,
+  { identity, servers }: Observation,
   { source, resets, voters }: DataPlan,
   startToken: Secret | undefined,
 ): RotationWork {

@@ -1,27 +1,27 @@
-import { FleetError, usageError } from '../../core/errors.ts';
 import { listed } from '../../core/words.ts';
 import { installedBinary } from '../facts/binary.ts';
-import { firstNodeOf, requireServer } from '../inventory/cluster.ts';
+import { firstNodeOf } from '../inventory/cluster.ts';
 import { addressOf, balancedEndpoint, serverAt } from '../inventory/server-addresses.ts';
 import { loadBalancerOf } from '../network/api-address.ts';
 import { note, type OperationContext, warn } from '../operation/context.ts';
-import { type LoadedCluster, nodeViewOf, refuseLimit } from '../operation/loaded-cluster.ts';
+import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import type { PlaybookOptions } from '../operation/playbook-run.ts';
 import { confirmByNameAndApply, type RunOutcome, succeeded } from '../operation/run.ts';
 import { withChosenSide } from '../planner/cluster-identity.ts';
-import { goneHostUnknown } from '../restore/error-codes.ts';
+import { machinesOf } from '../restore/observation.ts';
 import { withoutHosts } from '../restore/participants.ts';
 import { keptState, prepareRestore } from '../restore/restore-run.ts';
 import { nextStamp } from '../restore/restore-target.ts';
-import type { DataPlan, RecoveryDecision } from '../restore/rules/recovery-decision.ts';
+import type { RecoveryDecision } from '../restore/rules/recovery-decision.ts';
 import { recoveryLabel, recoveryRequest } from '../restore/rules/restore-plan.ts';
+import { heldAddresses, requireOff } from '../restore/signs-of-life.ts';
 import type { RecoverRequest } from '../rules/recovery-advice.ts';
-import { agentsLeftOut, membersUnreachable } from './error-codes.ts';
+import { agentsLeftOut } from './error-codes.ts';
 import { editsText, type NeededEdits, neededEdits, withEdits } from './inventory-edits.ts';
-import { requireSilentFromHere, silentPorts } from './lost-machines.ts';
 import { neededSettings, startTokenOf } from './needed-settings.ts';
-import { type Diagnosis, diagnose } from './observe.ts';
+import { diagnose } from './observe.ts';
 import { rotationWork } from './open-rotation.ts';
+import { stagesOf } from './stages.ts';
 
 export interface RecoverOptions extends PlaybookOptions, RecoverRequest {}
 
@@ -45,28 +45,25 @@ export async function recoverCluster(
   options: RecoverOptions,
   context: OperationContext,
 ): Promise<RecoverOutcome> {
-  requireServer(loaded.cluster(), 'fleet recover');
-  refuseLimit(loaded, { operation: 'restore' });
-  const { gone = [] } = options;
-  const diagnosis = await diagnose(loaded, options, context);
-  const { cure, observed, results } = diagnosis;
-  if (cure.next === 'refuse') throw new FleetError(cure.problem);
-  const data = cure.next === 'recover' ? cure.plan : undefined;
-  requireKnown(loaded, diagnosis, data, options);
+  const {
+    observation: observed,
+    way,
+    results,
+  } = await diagnose(loaded, { ...options, command: 'recover' }, context);
+  const [data] = stagesOf(way, 'reset').flatMap((reset) => (reset.data === 'member' ? reset.plan : []));
+  const gone = way.gone.map(({ host }) => host);
   const away = observed.silent.flatMap(({ host }) => (gone.includes(host) ? [] : host));
   if (away.length > 0) warn(context, agentsLeftOut({ agents: away }));
 
-  const skippedHosts = [...observed.servers, ...observed.agents].flatMap(({ host, isInstalled }) =>
-    isInstalled ? [] : host,
-  );
+  const skippedHosts = machinesOf(observed).flatMap(({ host, isInstalled }) => (isInstalled ? [] : host));
   const remaining = withoutHosts(loaded, [...gone, ...away, ...skippedHosts]).cluster();
   const first = firstNodeOf(remaining);
   const ofServers = [
     ...observed.servers.flatMap(({ etcd }) => etcd.addresses),
     ...remaining.servers.map(addressOf),
   ];
-  const held = [...ofServers, ...remaining.agents.map(addressOf)];
-  const machines = data?.gone ?? observed.silent.filter(({ host }) => gone.includes(host));
+  const held = heldAddresses(loaded, observed);
+  const machines = data?.gone ?? way.gone;
   const former = [
     ...machines.flatMap(({ host, addresses }) => [host, ...addresses]),
     ...(data?.formerAddresses ?? []),
@@ -82,13 +79,7 @@ export async function recoverCluster(
     return { status: 'unchanged', errors: [], plan: [], edits };
   }
 
-  const silent = silentPorts(loaded, data, held);
-  await requireSilentFromHere(
-    loaded,
-    silent,
-    new Map(gone.map((host) => [host, results.get(host)?.failed])),
-    context,
-  );
+  const silent = await requireOff(loaded, observed, data, context);
   const overrides = {
     // A recovery upgrades nothing, whatever the inventory says.
     k3s_version: results.get(data.source)?.of(installedBinary)?.version?.text,
@@ -162,28 +153,6 @@ function endpointServer(loaded: LoadedCluster): string | undefined {
   const { settings, cluster, host } = nodeViewOf(loaded, firstNodeOf(loaded.cluster()));
   const endpoint = balancedEndpoint(settings, cluster);
   return endpoint === undefined ? host : serverAt(endpoint, cluster)?.name;
-}
-
-/** A lost server may have been taken out of the inventory already. It is then named by its Node. */
-function requireKnown(
-  loaded: LoadedCluster,
-  { observed }: Diagnosis,
-  plan: DataPlan | undefined,
-  { gone = [], from }: RecoverRequest,
-): void {
-  const needed = plan?.gone.map(({ host }) => host) ?? [];
-  const known = [
-    ...loaded.cluster().nodes.map(({ name }) => name),
-    ...needed,
-    ...observed.identity.shared.gone,
-  ];
-  const unknown = gone.find((host) => !known.includes(host));
-  if (unknown !== undefined) throw usageError(goneHostUnknown({ host: unknown }));
-  const servers = needed.filter((host) => !gone.includes(host));
-  if (servers.length > 0)
-    throw new FleetError(
-      membersUnreachable({ servers, reason: 'the inventory has no such server', gone, from }),
-    );
 }
 
 function questionOf({ resets, source, joining, gone }: RecoveryDecision): string {

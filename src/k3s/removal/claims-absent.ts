@@ -10,7 +10,7 @@ import { inputOf } from '../inventory/operation-inputs.ts';
 import { placesOf } from '../node/k3s-places.ts';
 import { nodeStep } from '../node-view/node-step.ts';
 import { type PinnedVolume, pinnedVolumes } from '../volumes/facts/pinned-volumes.ts';
-import { volumeNameOf } from '../volumes/local-volumes.ts';
+import { ownsDirectory } from '../volumes/local-volumes.ts';
 import { noRemainingServerAnswers } from './error-codes.ts';
 
 /** A claim that stayed bound to a deleted directory would keep its pod Pending for ever. */
@@ -28,14 +28,15 @@ export const k3sClaimsAbsentStep = nodeStep({
     ),
   }),
   plan({ traces, lists }, _node, host) {
-    const names = traces.volumes
-      .map(volumeNameOf)
-      .filter((name) => inputOf(host, 'deleted_volumes').includes(name));
-    if (names.length === 0) return unchanged('no claim has its data here');
+    const names = inputOf(host, 'deleted_volumes');
+    if (names.length === 0 || traces.volumes.length === 0) return unchanged('no claim has its data here');
     const [server, listed] = [...lists].find(([, list]) => list !== undefined) ?? [];
     if (server === undefined || listed === undefined)
       return refuseWith(noRemainingServerAnswers({ unreachable: [] }));
-    const volumes = listed.filter(({ name, isDeleted }) => names.includes(name) && !isDeleted);
+    const volumes = listed.filter(
+      (one) =>
+        names.includes(one.name) && !one.isDeleted && traces.volumes.some((path) => ownsDirectory(one, path)),
+    );
     if (volumes.length === 0) return unchanged('its claims are deleted');
     return change(`${count(volumes.length, 'claim')} would have no data`, [deleteClaims(volumes, server)], {
       after: {},

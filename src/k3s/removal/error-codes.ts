@@ -1,5 +1,5 @@
 import { declareError } from '../../core/declare-error.ts';
-import { count, nameList } from '../../core/wording.ts';
+import { count, nameList, oneLine } from '../../core/wording.ts';
 import { deletionNotConfirmed } from '../../engine/approval/error-codes.ts';
 import { hostUnknown } from '../../engine/hosts/error-codes.ts';
 import { notAK3sNode } from '../node-view/error-codes.ts';
@@ -74,9 +74,14 @@ function keepingAdvice({ hosts, nodes }: VolumesOnHosts, stop: string, removal: 
   return `To keep the data and its claims, leave k3s on the disk: ${stop}, take ${nameList(hosts, 12)} out of the inventory${rest}.`;
 }
 
+/** Each has its own line, because one may be a leftover and the next the only copy of a database. */
+function linesOf(volumes: readonly string[]): string {
+  return volumes.length === 1 ? ` ${volumes[0]}` : volumes.map((one) => `\n${oneLine(one)}`).join('');
+}
+
 export const volumesOnHosts = deletionNotConfirmed.variant({
   message: ({ hosts, volumes }: VolumesOnHosts) =>
-    `removing ${nameList(hosts, 12)} would delete the data of ${nameList(volumes, 12)}`,
+    `removing ${nameList(hosts, 12)} would delete the data of${linesOf(volumes)}`,
   fix: (found) =>
     `${keepingAdvice(found, `run fleet stop --pods --limit ${found.hosts.join(',')}`, `run fleet remove --gone ${found.nodes.join(' ')}`)} To delete them, once you have copied what you need, add --delete-volumes --confirm ${found.clusterName}`,
   library: {
@@ -93,10 +98,10 @@ export const volumesOnHosts = deletionNotConfirmed.variant({
 
 /** --delete-volumes would take the volumes in use too. */
 export const directoriesNotMovable = deletionNotConfirmed.variant({
-  message: ({ hosts, directories }: { hosts: readonly string[]; directories: readonly string[] }) =>
-    `removing ${nameList(hosts, 12)} would delete ${nameList(directories, 12)}, which no volume of the local-path provisioner has on that node`,
+  message: ({ hosts, volumes }: Pick<VolumesOnHosts, 'hosts' | 'volumes'>) =>
+    `removing ${nameList(hosts, 12)} would delete what no volume of the local-path provisioner has on that node:${linesOf(volumes)}`,
   fix: 'Look at what is in there, move it out of that directory or delete it, and run again: the other volumes then move.',
-  example: { hosts: ['node1'], directories: ['/var/lib/rancher/k3s/storage/pvc-7d1c_shop_old'] },
+  example: { hosts: ['node1'], volumes: ['/var/lib/rancher/k3s/storage/pvc-7d1c_shop_old'] },
 });
 
 export const volumeTargetUnusable = declareError('VOLUME_TARGET', {

@@ -91,11 +91,12 @@ export async function planVolumes(
   if (deleted.size > 0 && !options.deleteVolumes) {
     const [holders, directories] = [[...deleted.keys()], [...deleted.values()].flat()];
     const hosts = holders.map(({ name }) => name);
-    if (hasMovable) throw usageError(directoriesNotMovable({ hosts, directories }));
+    const volumes = directories.map((directory) => localVolumeText(directory, pinned));
+    if (hasMovable) throw usageError(directoriesNotMovable({ hosts, volumes }));
     const problem = volumesOnHosts({
       hosts,
       nodes: holders.flatMap((host) => observed.nodeNameOf(host) ?? []),
-      volumes: directories.map((directory) => localVolumeText(directory, observed.volumes)),
+      volumes,
       clusterName: await loaded.shownName(),
     });
     if (!options.dryRun) throw usageError(problem);

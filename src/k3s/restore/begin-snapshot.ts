@@ -21,6 +21,7 @@ import { makeFolder } from '../node/root-files.ts';
 import { k3sNode } from '../node-view/node.ts';
 import type { K3sNodeView } from '../node-view/node-view.ts';
 import { askInstallation } from '../node-view/queries.ts';
+import type { HostQueries } from '../operation/query-hosts.ts';
 import { identifyCluster } from '../planner/cluster-identity.ts';
 import { withOperation } from '../planner/desired-records.ts';
 import { fleetFolder } from '../rules/paths.ts';
@@ -32,6 +33,7 @@ import { snapshotFolderOf } from '../snapshots/snapshot-folder.ts';
 import { snapshotNotInDirectory } from './error-codes.ts';
 import type { BeforeBegin, Opening } from './opening.ts';
 import { goneNodesDeleted } from './restore-end.ts';
+import type { NamedSnapshot } from './restore-target.ts';
 import type { RestoreRequest, SnapshotSource } from './rules/restore-plan.ts';
 
 /** The plain text of a snapshot on the control node. */
@@ -66,6 +68,19 @@ function decryptedSnapshot(path: string, key: Secret): ControlFact<LocalSnapshot
       return { sizeBytes, sha256: hash.digest('hex') };
     },
   };
+}
+
+/** Whether the server has this very snapshot. A local file may have only the name of its copy. */
+export async function isOnServer(
+  { snapshot, file, fileKey }: NamedSnapshot,
+  node: K3sNodeView,
+  query: HostQueries,
+): Promise<boolean> {
+  if (file === undefined) return true;
+  const copy = await query.ask(node.host, digestOf(posix.join(snapshotFolderOf(node), snapshot)));
+  const local = fileKey === undefined ? localSnapshot(file) : decryptedSnapshot(file, fileKey);
+  // Without a copy nothing shows another snapshot, and to finish loses nothing.
+  return copy?.sha256 === undefined || copy.sha256 === (await local.read()).sha256;
 }
 
 interface Observed extends BeforeBegin {

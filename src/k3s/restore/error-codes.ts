@@ -212,6 +212,13 @@ export const goneMachineAnswers = goneHostReachable.variant({
   example: { machine: 'server1', witness: 'node1', place: '192.0.2.11:2380' },
 });
 
+export const oldServerRuns = goneHostReachable.variant({
+  message: ({ url, witness }: { url: string; witness: string }) =>
+    `${witness} finds k3s running at ${url} with the data of this cluster, which is newer than the snapshot`,
+  fix: 'To move to new hardware, put the old server back into the inventory, save a new backup, and switch that machine off. Then restore on the new one: see "Move the only server" in docs/recovery.md.',
+  example: { url: 'https://192.0.2.11:6443', witness: 'node1' },
+});
+
 export const noRoomForCopy = declareError('RECOVERY_NO_ROOM', {
   explanation:
     'A recovery resets a copy of the database, and ends with a snapshot. Its source has no room for them.',

@@ -74,7 +74,9 @@ export const k3sRestoreEndStep = restoreStep({
       .map(({ name }) => `delete the Node ${name} of the replaced server`);
     return change(because, [first, ...rest], {
       ...(replaced.length === 0 ? {} : { does: [...replaced, 'finish the restore'] }),
-      ...(deletions.length === 0 ? {} : { dangers: goneNodesDeleted(plan.gone), impact: [volumes] }),
+      ...(deletions.length === 0
+        ? {}
+        : { dangers: goneNodesDeleted(plan.gone), impact: plan.fillsVolumes ? [] : [volumes] }),
       after: {
         identities: records.identities,
         nodes: { nodes: observed.nodes.nodes.filter((node) => !stale.includes(node)) },

@@ -6,6 +6,7 @@ import { type ClusterRun, prepareClusterRun, warningOfPodNetwork } from '../oper
 import type { OperationContext } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import type { PlaybookOptions } from '../operation/playbook-run.ts';
+import type { RunOutcome } from '../operation/run.ts';
 import { snapshotsOn } from '../snapshots/list.ts';
 import { queryServers, type ServerState } from '../snapshots/server-states.ts';
 import { phaseHosts } from './rules/phase-hosts.ts';
@@ -43,7 +44,7 @@ export async function prepareRestore(
     options,
     context,
   );
-  return warningOfPodNetwork({ ...run, mayBeDown }, options, context);
+  return warningOfPodNetwork({ ...run, mayBeDown, lockedAtOnce: plan.agents }, options, context);
 }
 
 export interface KeptState {
@@ -51,6 +52,16 @@ export interface KeptState {
   readonly keptDatabases: readonly { readonly host: string; readonly path: string }[];
   /** The snapshot of the state before the restore. */
   readonly undoSnapshot: string | undefined;
+}
+
+export interface RestoreOutcome extends RunOutcome {
+  /** Set after a successful restore. */
+  readonly restored?: KeptState & {
+    /** Hosts without k3s, which took no part. */
+    readonly skippedHosts: readonly string[];
+    /** The local file with the token of the snapshot, if the inventory has another one. */
+    readonly tokenFile: string | undefined;
+  };
 }
 
 /** Where the state from before a restore is. @param label the prefix of its snapshot */

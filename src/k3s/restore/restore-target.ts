@@ -7,13 +7,15 @@ import type { RestoreRecord } from '../facts/cluster-record.ts';
 import { hasEtcdFiles, hasOnlyCredentials, hasSqliteFiles } from '../facts/server-data.ts';
 import { k3sSetting } from '../node-view/written-settings.ts';
 import type { ClusterIdentity } from '../planner/cluster-identity.ts';
+import { stampOf } from '../rules/stamp.ts';
 import type { SnapshotPlace } from '../snapshots/inspect.ts';
 import type { UnlockedSnapshot } from '../snapshots/local-snapshot.ts';
 import { isSqliteSnapshot, sqliteSuffix } from '../snapshots/rules/sqlite-snapshot.ts';
 import { withoutEncryptedSuffix } from '../snapshots/sealed-token.ts';
-import type { ServerState, ServerStates } from '../snapshots/server-states.ts';
+import type { ServerState } from '../snapshots/server-states.ts';
 import { serversWith } from '../snapshots/server-states.ts';
 import { otherDatastore, snapshotNotSpecified, snapshotToRestoreNotFound } from './error-codes.ts';
+import type { Observation } from './observation.ts';
 
 /** The snapshot to restore, and the server to restore it on. */
 export interface RestoreTarget extends SnapshotPlace {
@@ -22,33 +24,29 @@ export interface RestoreTarget extends SnapshotPlace {
   readonly isRestored: boolean;
 }
 
-/**
- * Finds the snapshot and its server. An interrupted restore of the same snapshot continues on the same server. Any restore
- * takes the stamp of one that has not started k3s, and so the databases that it has moved aside.
- * @throws FleetError SNAPSHOT_UNKNOWN
- */
-export function restoreTargetOf(
-  given: string | undefined,
-  stored: boolean,
-  states: ServerStates,
-  now: Date,
+export type NamedSnapshot = Pick<RestoreTarget, 'snapshot' | 'stored'> &
+  Partial<Pick<RestoreTarget, 'file' | 'fileKey'>>;
+
+/** What the user has named: a local file, or a snapshot of the servers or their object store. */
+export function snapshotNamed(
+  { snapshot: given, s3: stored = false }: { readonly snapshot?: string; readonly s3?: boolean },
   unlocked?: UnlockedSnapshot,
-): RestoreTarget {
+): NamedSnapshot {
   if (given === undefined) throw usageError(snapshotNotSpecified());
   const file = !stored && existsSync(given) ? resolve(given) : undefined;
   const snapshot =
     file === undefined ? given : nameOnServer(file, withoutEncryptedSuffix(basename(file)), unlocked?.start);
-  return { ...targetFor({ snapshot, file, stored }, states, now), fileKey: unlocked?.key };
+  return { snapshot, file, stored, fileKey: unlocked?.key };
 }
 
-/** As `restoreTargetOf`, if the place of the snapshot is known. */
+/**
+ * Finds the server for a snapshot. An interrupted restore of the same snapshot continues on the same server. Any restore
+ * takes the stamp of one that has not started k3s, and so the databases that it has moved aside.
+ * @throws FleetError SNAPSHOT_UNKNOWN
+ */
 export function targetFor(
-  {
-    snapshot,
-    file,
-    stored,
-  }: Pick<RestoreTarget, 'snapshot' | 'stored'> & { readonly file?: string | undefined },
-  { servers, identity }: ServerStates,
+  { snapshot, file, stored, fileKey }: NamedSnapshot,
+  { stores: servers, identity }: Pick<Observation, 'stores' | 'identity'>,
   now: Date,
 ): RestoreTarget {
   const candidates =
@@ -64,16 +62,11 @@ export function targetFor(
     const names = servers.flatMap(({ snapshots }) => snapshots?.files.map(({ name }) => name) ?? []);
     throw usageError(snapshotToRestoreNotFound({ name: snapshot, nearest: nearest(snapshot, names) }));
   }
-  return { target, snapshot, file, stored, stamp: nextStamp(restore, now), isRestored };
+  return { target, snapshot, file, fileKey, stored, stamp: nextStamp(restore, now), isRestored };
 }
 
 export function nextStamp(open: RestoreRecord | undefined, now: Date): string {
   return open === undefined || open.phase === 'started' ? stampOf(now) : open.stamp;
-}
-
-/** `20261121-003000`, in UTC. */
-export function stampOf(now: Date): string {
-  return now.toISOString().slice(0, 19).replaceAll(/[-:]/g, '').replace('T', '-');
 }
 
 /** The name of a local snapshot on the server. SQLite snapshots are recognized by their suffix, which the local file may have lost. */

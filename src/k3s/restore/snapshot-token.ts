@@ -72,3 +72,8 @@ export function fileForToken(target: ServerState, loaded: LoadedCluster, token: 
   if (token === undefined || inInventory === undefined) return '';
   return passwordOf(token) !== passwordOf(inInventory) || existsSync(file) ? file : '';
 }
+
+/** With SQLite, the data directory has the restored token only once k3s has started. */
+export function presentToken({ installed, data }: ServerState): Secret | undefined {
+  return installed?.env.get('K3S_TOKEN') ?? data?.token;
+}

@@ -2,6 +2,7 @@ import { FleetError } from '../../core/errors.ts';
 import type { OperationContext } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import { snapshotUnverified } from '../restore/error-codes.ts';
+import type { Observation } from '../restore/observation.ts';
 import { type RestoreTarget, targetFor } from '../restore/restore-target.ts';
 import { compareVersions, type K3sVersion, parseVersion } from '../rules/version.ts';
 import { upgradeNamedIn } from '../snapshots/before-upgrade.ts';
@@ -15,7 +16,6 @@ import {
 import { serversWith } from '../snapshots/server-states.ts';
 import { isOneWay } from './decide.ts';
 import { noRollbackSnapshot } from './error-codes.ts';
-import type { ObservedCluster } from './observe.ts';
 
 export interface ChosenSnapshot {
   readonly request: RestoreTarget;
@@ -44,11 +44,11 @@ function isOf(content: SnapshotContent | undefined, version: K3sVersion): boolea
  */
 export async function snapshotBeforeUpgrade(
   loaded: LoadedCluster,
-  cluster: ObservedCluster,
+  cluster: Observation,
   version: K3sVersion,
   context: OperationContext,
 ): Promise<ChosenSnapshot> {
-  const { servers } = cluster;
+  const { stores: servers } = cluster;
   const names = [...new Set(snapshotsOn(servers).map(({ name }) => name))].reverse();
   for (const snapshot of names) {
     const upgrade = upgradeNamedIn(snapshot);
@@ -70,7 +70,7 @@ export async function snapshotBeforeUpgrade(
 /** The version before the last upgrade, from its snapshot or else from the history. */
 export async function previousVersion(
   loaded: LoadedCluster,
-  { servers, history }: ObservedCluster,
+  { stores: servers, history }: Observation,
   named: K3sVersion | undefined,
   context: OperationContext,
 ): Promise<string | undefined> {

@@ -1,8 +1,11 @@
 import type { DeclaredProblem } from '../../core/declare-error.ts';
+import { FleetError } from '../../core/errors.ts';
 import { isRestoreOfRollback, type RollbackRecord } from '../facts/cluster-record.ts';
 import { hasEtcdFiles } from '../facts/server-data.ts';
 import { rollbackUnfinished } from '../history/error-codes.ts';
 import { agentDowngrade } from '../planner/error-codes.ts';
+import { machinesOf, type Observation } from '../restore/observation.ts';
+import { nextStamp } from '../restore/restore-target.ts';
 import { etcdMinorOf, hasOutgrownEtcd, precedesEtcdUpgrade } from '../rules/etcd-path.ts';
 import { compareVersions, type K3sVersion, parseVersion } from '../rules/version.ts';
 import { upgradeNamedIn } from '../snapshots/before-upgrade.ts';
@@ -14,13 +17,13 @@ import {
   downgradeSuffices,
   nodesOutsideInventory,
 } from './error-codes.ts';
-import type { ObservedCluster } from './observe.ts';
 
 export interface RollbackRequest {
   readonly version: K3sVersion;
   /** The one that the user has named, as the servers call it. */
   readonly snapshot?: string | undefined;
   readonly datastoreRestored?: boolean | undefined;
+  readonly now: Date;
 }
 
 /** The work that is left of a rollback with a record. */
@@ -35,17 +38,39 @@ export interface RemainingWork {
   readonly record: RollbackRecord;
 }
 
-export type Decision =
+type Decision =
   | RemainingWork
   | { readonly next: 'begin'; readonly from: string }
   | { readonly next: 'revert the inventory' }
   | { readonly next: 'refuse'; readonly problem: DeclaredProblem };
 
-/** What `fleet rollback` does with a cluster. A pure function. */
-export function decideRollback(cluster: ObservedCluster, request: RollbackRequest): Decision {
+/** Hosts without k3s take no part in a rollback. */
+export function withK3s(observation: Observation): Observation {
+  const servers = observation.servers.filter(({ isInstalled }) => isInstalled);
+  return {
+    ...observation,
+    servers,
+    agents: observation.agents.filter(({ isInstalled }) => isInstalled),
+    stores: observation.stores.filter(({ host }) => servers.some((one) => one.host === host.name)),
+  };
+}
+
+/**
+ * What `fleet rollback` does with a cluster. A pure function.
+ * @returns `undefined` if the inventory has not been reverted
+ * @throws FleetError if no rollback is needed or possible
+ */
+export function decideRollback(cluster: Observation, request: RollbackRequest): RemainingWork | undefined {
   const decision = fromRecord(cluster, request) ?? fromVersions(cluster, request);
+  if (decision.next === 'refuse') throw new FleetError(decision.problem);
+  if (decision.next === 'revert the inventory') return undefined;
   const isEarly = decision.next === 'begin' || decision.next === 'restore';
-  return isEarly && request.datastoreRestored ? refusal(datastoreRestoredEarly()) : decision;
+  if (isEarly && request.datastoreRestored) throw new FleetError(datastoreRestoredEarly());
+  if (decision.next !== 'begin') return decision;
+  const { restore, rollback } = cluster.identity.shared.operation;
+  const [stamp, serial] = [nextStamp(restore, request.now), rollback?.serial ?? 0];
+  const versions = { from: decision.from, to: request.version.text };
+  return { next: 'restore', record: { format: 1, serial, phase: 'begun', stamp, ...versions, departed: [] } };
 }
 
 function refusal(problem: DeclaredProblem): Decision {
@@ -53,9 +78,11 @@ function refusal(problem: DeclaredProblem): Decision {
 }
 
 function fromRecord(
-  { record, identity, nodes, history, isExternal }: ObservedCluster,
+  cluster: Observation,
   { version, snapshot, datastoreRestored }: RollbackRequest,
 ): Decision | undefined {
+  const { identity, history, isExternal } = cluster;
+  const [record, nodes] = [identity.shared.operation.rollback, machinesOf(cluster)];
   if (record === undefined) return undefined;
   const { from, to, stamp, phase } = record;
   const isSame = to === version.text && (snapshot === undefined || snapshot === record.snapshot?.name);
@@ -89,7 +116,7 @@ function fromRecord(
   return { next: 'begin', from: isRestored && version.text !== to ? to : from };
 }
 
-function fromVersions(cluster: ObservedCluster, request: RollbackRequest): Decision {
+function fromVersions(cluster: Observation, request: RollbackRequest): Decision {
   const { version } = request;
   const from = versionOfData(cluster, request);
   if (from !== undefined) {
@@ -104,7 +131,7 @@ function fromVersions(cluster: ObservedCluster, request: RollbackRequest): Decis
       .map(({ name }) => name);
     return nodes.length > 0 ? refusal(nodesOutsideInventory({ nodes })) : { next: 'begin', from: from.text };
   }
-  const [newest] = cluster.nodes
+  const [newest] = machinesOf(cluster)
     .flatMap(({ host, version: running }) =>
       running && compareVersions(running, version) > 0 ? { host, running } : [],
     )
@@ -117,13 +144,10 @@ function fromVersions(cluster: ObservedCluster, request: RollbackRequest): Decis
 }
 
 /** The version that the present data belongs to, if only a restore leads from there to the request. */
-function versionOfData(
-  cluster: ObservedCluster,
-  { version, snapshot }: RollbackRequest,
-): K3sVersion | undefined {
-  const installed = cluster.servers.flatMap(({ binary }) => binary?.version ?? []).sort(compareVersions);
+function versionOfData(cluster: Observation, { version, snapshot }: RollbackRequest): K3sVersion | undefined {
+  const installed = cluster.stores.flatMap(({ binary }) => binary?.version ?? []).sort(compareVersions);
   const [oldest = version, newest = version] = [installed[0], installed.at(-1)];
-  const members = cluster.servers
+  const members = cluster.stores
     .filter(({ data }) => hasEtcdFiles(data))
     .map(({ binary, data, etcdMinor }) => ({
       installed: binary?.version,
@@ -144,7 +168,10 @@ function versionOfData(
 }
 
 /** The last upgrade, if its server has got the old binary back and no API answers since: the new one may have changed the data. */
-function failedUpgrade({ servers, history }: ObservedCluster, version: K3sVersion): K3sVersion | undefined {
+function failedUpgrade(
+  { stores: servers, history }: Observation,
+  version: K3sVersion,
+): K3sVersion | undefined {
   const snapshot =
     snapshotsOn(servers).findLast(({ name }) => upgradeNamedIn(name) !== undefined)?.name ?? '';
   const target = upgradeNamedIn(snapshot);

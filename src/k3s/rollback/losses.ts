@@ -4,8 +4,8 @@ import { listed } from '../../core/words.ts';
 import { type DangerKind, dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import type { RollbackRecord } from '../facts/cluster-record.ts';
 import { timeText } from '../history/history.ts';
+import { machinesOf, type Observation } from '../restore/observation.ts';
 import type { SnapshotContent } from '../snapshots/rules/snapshot-content.ts';
-import type { ObservedCluster } from './observe.ts';
 
 /** The `!` lines that a rollback adds to those of its restore. */
 
@@ -55,7 +55,7 @@ const rotations: Readonly<Record<string, string>> = {
 const dayMs = 86_400_000;
 
 export function lossesWithSnapshot(
-  { nodes, history }: Pick<ObservedCluster, 'nodes' | 'history'>,
+  cluster: Pick<Observation, 'servers' | 'agents' | 'history'>,
   { version, nodes: saved, savedAt, hasOtherToken, isPresentSaved }: SnapshotFacts,
   departed: readonly string[],
   now: Date,
@@ -65,8 +65,12 @@ export function lossesWithSnapshot(
   const time =
     savedAt === undefined ? 'at an unknown time' : `${age} ago, at ${timeText(savedAt.toISOString())}`;
   const joined =
-    saved.length === 0 ? [] : nodes.filter(({ name }) => !saved.includes(name)).map(({ host }) => host);
-  const rotated = history.flatMap(({ command, startedAt }) =>
+    saved.length === 0
+      ? []
+      : machinesOf(cluster)
+          .filter(({ node }) => !saved.includes(node))
+          .map(({ host }) => host);
+  const rotated = cluster.history.flatMap(({ command, startedAt }) =>
     Date.parse(startedAt) > (savedAt?.getTime() ?? 0) ? (rotations[command] ?? []) : [],
   );
   return [

@@ -4,12 +4,13 @@ import { binaryNeeds } from '../disk/space.ts';
 import type { RollbackRecord } from '../facts/cluster-record.ts';
 import type { OperationContext } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
+import { machinesOf, type Observation } from '../restore/observation.ts';
 import { tokenSource } from '../restore/participants.ts';
-import type { RestoreOptions } from '../restore/restore.ts';
 import { type RestoreTarget, targetFor } from '../restore/restore-target.ts';
 import type { RestoreRequest } from '../restore/rules/restore-plan.ts';
+import type { RestoreOptions } from '../restore/snapshot-reset.ts';
 import { requireUsableTarget, snapshotSource } from '../restore/snapshot-source.ts';
-import { fileForToken, namedToken, tokenFor } from '../restore/snapshot-token.ts';
+import { fileForToken, namedToken, presentToken, tokenFor } from '../restore/snapshot-token.ts';
 import { passwordOf } from '../rules/membership.ts';
 import { mustParseVersion } from '../rules/version.ts';
 import { beforeRollback } from '../snapshots/before-upgrade.ts';
@@ -19,7 +20,6 @@ import { savingServer, withRoomToSave } from '../snapshots/server-states.ts';
 import { readSnapshot, snapshotBeforeUpgrade } from './choose-snapshot.ts';
 import type { RemainingWork } from './decide.ts';
 import { lossesWithExternalDatabase, lossesWithSnapshot } from './losses.ts';
-import type { ObservedCluster } from './observe.ts';
 
 type Options = RestoreOptions & { readonly named: RestoreTarget | undefined };
 
@@ -38,19 +38,19 @@ export function undoLabel(stamp: string): string {
 /** The remaining work as a restore with another version. Verifies the snapshot. */
 export async function rollbackRequest(
   loaded: LoadedCluster,
-  cluster: ObservedCluster,
+  cluster: Observation,
   work: RemainingWork,
   options: Options,
   context: OperationContext,
 ): Promise<{ readonly request: RestoreRequest; readonly question: string }> {
   const { next } = work;
-  const { servers, nodes, isExternal } = cluster;
+  const { stores: servers, isExternal } = cluster;
+  const nodes = machinesOf(cluster);
   const { restore, rotation } = cluster.identity.shared.operation;
   const name = next === 'abandon' ? tokenSource(cluster, [rotation?.on, restore?.on]) : restore?.on;
   const target = servers.find(({ host }) => host.name === name) ?? servers[0];
-  // With SQLite, the data directory has the restored token only once k3s has started.
-  const token = target?.installed?.env.get('K3S_TOKEN') ?? target?.data?.token;
-  const presentTokenFile = target === undefined || isExternal ? '' : fileForToken(target, loaded, token);
+  const presentTokenFile =
+    target === undefined || isExternal ? '' : fileForToken(target, loaded, presentToken(target));
   const parts =
     next === 'restore' && !isExternal
       ? await withSnapshot(loaded, cluster, work.record, options, context)
@@ -70,12 +70,12 @@ export async function rollbackRequest(
       started: next === 'nothing' ? undefined : started,
       losses,
       stopping: stopping.map(({ host }) => host),
-      nodesWithoutPods: nodes.flatMap(({ name, hasOwnRuntime }) => (hasOwnRuntime ? [] : name)),
+      nodesWithoutPods: nodes.flatMap(({ node, hasOwnRuntime }) => (hasOwnRuntime ? [] : node)),
       acceptsUnavailable: options.acceptUnavailable === true,
     },
     gone: next === 'abandon' ? [] : (options.gone ?? []),
     departed:
-      next === 'nothing' ? [] : ended.departed.filter((name) => !nodes.some((node) => node.name === name)),
+      next === 'nothing' ? [] : ended.departed.filter((name) => !nodes.some(({ node }) => node === name)),
     undo,
     tokenFile,
   };
@@ -107,12 +107,12 @@ function withDataInPlace(server: string, { next, record }: RemainingWork): Parts
 
 async function withSnapshot(
   loaded: LoadedCluster,
-  cluster: ObservedCluster,
+  cluster: Observation,
   begun: RollbackRecord,
   options: Options,
   context: OperationContext,
 ): Promise<Parts> {
-  const { servers, nodes, unmanaged } = cluster;
+  const { stores: servers, unmanaged } = cluster;
   const { stamp, snapshot: recorded } = begun;
   const release = mustParseVersion(begun.to);
   const known =
@@ -128,7 +128,11 @@ async function withSnapshot(
   if (token !== undefined) loaded.options.redactor.add(token);
   requireRestorable(options.snapshot ?? snapshot, content, { release, token: token ?? present }, context);
 
-  const staying = [...[...nodes, ...unmanaged].map(({ name }) => name), ...(options.gone ?? [])];
+  const staying = [
+    ...machinesOf(cluster).map(({ node }) => node),
+    ...unmanaged.map(({ name }) => name),
+    ...(options.gone ?? []),
+  ];
   const departed =
     recorded === undefined ? content.nodes.filter((name) => !staying.includes(name)) : begun.departed;
   const snapshots = snapshotsOn(servers);

@@ -1,7 +1,6 @@
 import type { Fleet, Host } from '../../engine/fleet.ts';
 import { viewOf } from '../../engine/step.ts';
 import type { Cluster } from '../inventory/cluster.ts';
-import { storageDirectoryOf } from '../node/k3s-places.ts';
 import { holdsEtcd } from '../node/readiness.ts';
 import { k3sNode, nodeNameOf } from '../node-view/node.ts';
 import type { K3sNodeView } from '../node-view/node-view.ts';
@@ -37,7 +36,6 @@ export function desiredCluster(cluster: Cluster, fleet: Fleet, resolved: Resolve
       cluster.servers.map((host) => k3sNode(viewOf(host, fleet))),
       resolved,
     ),
-    storageDirectory: cluster.servers[0] && storageDirectoryOf(k3sNode(viewOf(cluster.servers[0], fleet))),
     ...(servers.length === 0 ? { hasOutsideServers: true } : {}),
   };
 }

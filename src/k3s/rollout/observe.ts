@@ -3,7 +3,6 @@ import type { Fleet, Host } from '../../engine/fleet.ts';
 import type { Play } from '../../engine/play.ts';
 import { viewOf } from '../../engine/step.ts';
 import type { PreviewedHost, RolloutInput } from '../../engine/waves.ts';
-import { agentCaChecksum } from '../facts/agent-ca.ts';
 import { installedBinary } from '../facts/binary.ts';
 import { nodeCertificates } from '../facts/certificates.ts';
 import { etcdHealth } from '../facts/etcd-health.ts';
@@ -82,7 +81,6 @@ export async function observe(cluster: Cluster, fleet: Fleet, outlook: RolloutIn
   // Servers with a working API, by Node name.
   const serverByNodeName = new Map(responding.map(({ name }) => [nodeNames.get(name), name]));
   const hosts = new Map(reachable.map(({ host, observed }) => [host.name, observed]));
-  const hasData = cluster.servers.length === 0 || [...hosts.values()].some(({ data }) => data !== 'none');
   const withoutNetwork = networkless(cluster, fleet, nodeNames);
   return {
     hosts,
@@ -91,7 +89,6 @@ export async function observe(cluster: Cluster, fleet: Fleet, outlook: RolloutIn
     ),
     // Only a ready server can list the nodes, because that needs etcd's quorum. After a wave /readyz itself is polled.
     readyApis: responding.map(({ name }) => name),
-    joinedAgents: hasData ? [] : await joinedAgents(cluster, fleet, outlook, hosts),
     nodeNames,
     unreported: (nodes ?? []).flatMap(
       (node) => (node.memberUnreported && serverByNodeName.get(node.name)) ?? [],
@@ -142,22 +139,6 @@ async function nodesOfAgents(
     return service?.state === 'absent' ? [] : [unreportedNode(observedNodeName(node, name))];
   });
   return (await Promise.all(nodes)).flat();
-}
-
-/** Agents that `--limit` excludes are queried too, because a new cluster would orphan them as well. */
-async function joinedAgents(
-  cluster: Cluster,
-  fleet: Fleet,
-  outlook: RolloutInput,
-  observed: ReadonlyMap<string, ObservedHost>,
-): Promise<readonly string[]> {
-  const joined = cluster.agents.map(async (host) => {
-    const own = observed.get(host.name);
-    if (own !== undefined && own.installedRole !== 'agent') return [];
-    const fact = agentCaChecksum(viewOfNode(host, fleet).node.settings.k3sServerLocation);
-    return (await outlook.ask(host.name, fact)) === undefined ? [] : [host.name];
-  });
-  return (await Promise.all(joined)).flat();
 }
 
 interface NodeOf {

@@ -1,11 +1,10 @@
-import { FleetError } from '../../core/errors.ts';
+import type { FleetError } from '../../core/errors.ts';
 import { admit } from '../operation/admit.ts';
 import type { OperationContext } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import { queryHosts } from '../operation/query-hosts.ts';
 import { type ReadSnapshot, snapshotContents } from './facts/snapshot-content.ts';
 import type { StoredSnapshot } from './facts/snapshots.ts';
-import { queryLostCluster } from './lost-cluster.ts';
 import { queryServers, refuseWithoutSnapshots, type ServerState } from './server-states.ts';
 
 export interface ListedSnapshot extends StoredSnapshot {
@@ -25,10 +24,10 @@ export async function listSnapshots(
   const states = await queryServers(loaded, context);
   const { servers } = states;
   refuseWithoutSnapshots(states);
+  // An empty list would look like a new cluster.
+  if (states.identity.orphans !== undefined && snapshotsOn(servers).length === 0)
+    admit('save', states.identity);
   admit('read', states.identity, context);
-  const lost =
-    snapshotsOn(servers).length === 0 ? await queryLostCluster(loaded, states.identity, context) : undefined;
-  if (lost !== undefined) throw new FleetError(lost);
   const byServer = await readSnapshots(loaded, servers, context);
   const contents = byName(byServer);
   return {

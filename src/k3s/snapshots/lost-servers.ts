@@ -9,8 +9,8 @@ import type { ClusterIdentity } from '../planner/cluster-identity.ts';
 import { bootstrapTokenIn } from '../rules/bootstrap-token.ts';
 import type { ServerState } from './server-states.ts';
 
-/** Whether no server has data of the cluster, or had none when the unfinished restore began. */
-export function areAllLost({ servers, shared }: ClusterIdentity): boolean {
+/** Whether no server has a database, or had none when the unfinished restore began. */
+export function areServersEmpty({ servers, shared }: ClusterIdentity): boolean {
   const { restore } = shared.operation;
   if (restore !== undefined && restore.phase !== 'started') return restore.isOnEmpty === true;
   return servers.every(({ database }) => database === undefined);

@@ -1,4 +1,5 @@
 import { FleetError } from '../../core/errors.ts';
+import type { FactReader } from '../../engine/fact.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { newDatabaseNeeds, savingNeeds, snapshotNeeds } from '../disk/snapshot-space.ts';
 import { askSpace, type Needs, type ObservedSpace, whyNoSpace } from '../disk/space.ts';
@@ -12,7 +13,8 @@ import { requireServer } from '../inventory/cluster.ts';
 import type { K3sNodeView } from '../node-view/node-view.ts';
 import type { OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
-import { queryHosts } from '../operation/query-hosts.ts';
+import { withOrphans } from '../operation/orphans.ts';
+import { type QueryResult, queryEach, withHostQueries } from '../operation/query-hosts.ts';
 import { type ClusterIdentity, type IdentifiedServer, identifyCluster } from '../planner/cluster-identity.ts';
 import type { K3sVersion } from '../rules/version.ts';
 import { externalDatastoreHasNoSnapshots, noApiReady, noClusterYet } from './error-codes.ts';
@@ -46,34 +48,57 @@ export interface ServerStates {
   readonly identity: ClusterIdentity;
 }
 
-export async function queryServers(loaded: LoadedCluster, context: OperationContext): Promise<ServerStates> {
+export function serverFacts(node: K3sNodeView) {
+  return {
+    installed: installation(node.role, node.settings.systemdDir),
+    binary: installedBinary,
+    api: apiReady,
+    snapshots: snapshotFolder(snapshotFolderOf(node)),
+    stored: storedSnapshots,
+    space: askSpace(node, snapshotFolderOf(node)).fact,
+    oldTokens: oldTokens(node.settings.k3sServerLocation),
+    identity: serverIdentity(node.settings),
+  };
+}
+
+export function queryServers(loaded: LoadedCluster, context: OperationContext): Promise<ServerStates> {
   requireServer(loaded.cluster(), 'this command');
-  const servers = await queryHosts(loaded, context, loaded.cluster().servers, (host) => {
+  return withHostQueries(loaded, context, { asRoot: true }, async (query) => {
+    const queried = await queryEach(query, loaded.cluster().servers, (host) =>
+      serverFacts(nodeViewOf(loaded, host)),
+    );
+    return serverStatesOf(loaded, new Map(queried.map(({ host, result }) => [host.name, result])), query);
+  });
+}
+
+/** @param results with `serverFacts`, by host */
+export async function serverStatesOf(
+  loaded: LoadedCluster,
+  results: ReadonlyMap<string, QueryResult>,
+  reader: Pick<FactReader, 'ask'>,
+): Promise<ServerStates> {
+  const servers = loaded.cluster().servers.map((host) => {
     const node = nodeViewOf(loaded, host);
-    return {
-      installed: installation(node.role, node.settings.systemdDir),
-      binary: installedBinary,
-      api: apiReady,
-      snapshots: snapshotFolder(snapshotFolderOf(node)),
-      stored: storedSnapshots,
-      space: askSpace(node, snapshotFolderOf(node)).fact,
-      oldTokens: oldTokens(node.settings.k3sServerLocation),
-      identity: serverIdentity(node.settings),
-    };
+    return { host, node, facts: serverFacts(node), result: results.get(host.name) };
   });
   // A server that has joined since lacks them, and may still be given an old snapshot.
   const allOldTokens = servers
-    .flatMap(({ facts }) => facts.oldTokens ?? [])
+    .flatMap(({ facts, result }) => result?.of(facts.oldTokens) ?? [])
     .sort((a, b) => a.until.getTime() - b.until.getTime());
-  const identity = identifyCluster(new Map(servers.map(({ host, facts }) => [host.name, facts.identity])));
+  const reported = new Map(servers.map(({ host, facts, result }) => [host.name, result?.of(facts.identity)]));
+  const identity = await withOrphans(loaded, identifyCluster(reported), reader);
   return {
     identity,
-    servers: servers.map(({ host, facts: { identity: _identity, ...facts }, result }) => ({
-      ...facts,
+    servers: servers.map(({ host, node, facts, result }) => ({
       host,
-      node: nodeViewOf(loaded, host),
-      failed: result.failed,
-      stored: facts.stored ?? [],
+      node,
+      failed: result?.failed,
+      installed: result?.of(facts.installed),
+      binary: result?.of(facts.binary),
+      api: result?.of(facts.api),
+      snapshots: result?.of(facts.snapshots),
+      stored: result?.of(facts.stored) ?? [],
+      space: result?.of(facts.space),
       oldTokens: allOldTokens,
       data: identity.servers.find((one) => one.host === host.name),
     })),

@@ -13,7 +13,7 @@ import { installedSettings } from '../node-view/host-settings.ts';
 import type { K3sNodeView } from '../node-view/node-view.ts';
 import { askInstallation, askService } from '../node-view/queries.ts';
 import type { QueryResult } from '../operation/query-hosts.ts';
-import type { ObservedNodes } from '../recovery/observed-nodes.ts';
+import type { Observation } from '../restore/observation.ts';
 import { configPath } from '../rules/paths.ts';
 import { agentNodesMissing } from './error-codes.ts';
 
@@ -23,7 +23,7 @@ export function agentFacts(node: K3sNodeView): readonly AnyFact<unknown>[] {
   return [...settings, tokenFile(node), askService(node).fact, oldData(node.settings.k3sServerLocation)];
 }
 
-/** @param results with `agentFacts`, `statusFacts` and `recoveryFacts`, by host */
+/** @param results with `agentFacts`, `statusFacts` and `basicFacts`, by host */
 export function serverTokenWarnings(
   nodes: readonly K3sNodeView[],
   results: ReadonlyMap<string, QueryResult>,
@@ -44,7 +44,7 @@ export function serverTokenWarnings(
   return hosts.length === 0 ? [] : [agentsHaveServerToken({ hosts })];
 }
 
-export function missingNodeWarnings({ agents, nodes }: ObservedNodes): readonly Problem[] {
+export function missingNodeWarnings({ agents, nodes }: Observation): readonly Problem[] {
   const hosts = agents
     .filter(({ isInstalled, node }) => isInstalled && nodes?.every(({ name }) => name !== node))
     .map(({ host }) => host);

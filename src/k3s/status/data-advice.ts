@@ -2,8 +2,9 @@ import type { Problem } from '../../core/errors.ts';
 import { type Condition, type ConditionName, conditionsOf } from '../history/operation-table.ts';
 import { hostsThatAre } from '../planner/cluster-identity.ts';
 import { etcdFull } from '../planner/error-codes.ts';
-import { type Cure, findCure } from '../recovery/decide.ts';
-import type { ObservedNodes } from '../recovery/observed-nodes.ts';
+import { decide } from '../recovery/decide.ts';
+import { stagesOf } from '../recovery/stages.ts';
+import type { Observation } from '../restore/observation.ts';
 import { isNearlyFull } from '../rules/etcd-quota.ts';
 import { etcdNearlyFull } from './error-codes.ts';
 
@@ -25,7 +26,7 @@ const waitForRecovery: readonly ConditionName[] = [
 ];
 
 /** @param isLimited some servers may not have been queried */
-export function dataAdvice(observed: ObservedNodes, isLimited: boolean): DataAdvice {
+export function dataAdvice(observed: Observation, isLimited: boolean): DataAdvice {
   const conditions = conditionsOf(observed.identity);
   const current = hostsThatAre(observed.identity, 'current');
   const members = observed.servers.flatMap(({ host, health }) =>
@@ -33,10 +34,11 @@ export function dataAdvice(observed: ObservedNodes, isLimited: boolean): DataAdv
   );
   const full = members.find(({ fault }) => fault === 'full');
   const nearlyFull = members.find(isNearlyFull);
-  const hasCluster = observed.lost !== undefined || observed.servers.some(({ isInstalled }) => isInstalled);
+  const isAllSilent = observed.servers.length === 0 && observed.silent.some(({ isServer }) => isServer);
+  const hasCluster = isAllSilent || observed.servers.some(({ isInstalled }) => isInstalled);
   const hasOwnAdvice = conditions.some(({ name }) => !waitForRecovery.includes(name));
-  const cure = isLimited || !hasCluster || hasOwnAdvice ? undefined : adviceOf(findCure(observed), observed);
-  const isWarning = cure?.code === 'RECOVERY_NOT_NEEDED' || cure?.code === 'API_SILENT';
+  const cure = isLimited || !hasCluster || hasOwnAdvice ? undefined : adviceOf(observed);
+  const isWarning = cure?.code === 'RECOVERY_NOT_NEEDED' || (cure?.code === 'API_SILENT' && !isAllSilent);
   const errors = cure === undefined || isWarning ? [] : [cure];
   const isReplaced = ({ name }: Condition): boolean => errors.length > 0 && waitForRecovery.includes(name);
   return {
@@ -52,11 +54,11 @@ export function dataAdvice(observed: ObservedNodes, isLimited: boolean): DataAdv
 }
 
 /** While the API works, the lines of the nodes say enough about those that are only down. */
-function adviceOf(cure: Cure, { nodes }: ObservedNodes): Problem | undefined {
-  if (cure.next === 'nothing') return undefined;
-  if (cure.next === 'recover')
-    return cure.plan.resets || cure.plan.joining.length > 0 || nodes === undefined ? cure.problem : undefined;
-  const { code } = cure.problem;
-  const isReported = code === 'ETCD_FULL' || code === 'ROTATION_UNDER_WAY';
-  return code === 'RECOVERY_SOURCE' || (nodes === undefined && !isReported) ? cure.problem : undefined;
+function adviceOf(observed: Observation): Problem | undefined {
+  const way = decide(observed, { command: 'advice' });
+  const [{ diagnosis }, isApiDown] = [way, observed.nodes === undefined];
+  const [plan] = stagesOf(way, 'reset').flatMap((reset) => (reset.data === 'member' ? reset.plan : []));
+  if (plan !== undefined) return plan.resets || plan.joining.length > 0 || isApiDown ? diagnosis : undefined;
+  const isReported = diagnosis?.code === 'ETCD_FULL' || diagnosis?.code === 'ROTATION_UNDER_WAY';
+  return diagnosis?.code === 'RECOVERY_SOURCE' || (isApiDown && !isReported) ? diagnosis : undefined;
 }

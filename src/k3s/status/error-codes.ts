@@ -1,7 +1,7 @@
 import { declareError } from '../../core/declare-error.ts';
-import { formatAge, formatDeadline } from '../../core/duration-text.ts';
+import { formatDeadline } from '../../core/duration-text.ts';
 import { flagNeedsAll } from '../../core/error-codes.ts';
-import { count, formatBytes, nameList, oneLine } from '../../core/wording.ts';
+import { atMost, count, formatBytes, nameList, oneLine } from '../../core/wording.ts';
 import { listed } from '../../core/words.ts';
 import { chartInstallFailed } from '../charts/error-codes.ts';
 import { domainFix, type SelinuxProblem } from '../host/selinux-problems.ts';
@@ -149,15 +149,6 @@ export const chartHasFailed = chartInstallFailed.variant({
   example: { chart: 'shop', namespace: 'kube-system', reason: 'no chart version found for shop-9.9.9' },
 });
 
-export const backupTooOld = declareError('BACKUP_TOO_OLD', {
-  explanation: 'The cluster has no complete backup that is as recent as `backup_max_age` demands.',
-  message: ({ ageMs, maxAgeMs }: { ageMs: number | undefined; maxAgeMs: number }) =>
-    `${ageMs === undefined ? 'there is no complete backup' : `the last complete backup is ${formatAge(ageMs)} old`}, and backup_max_age is ${formatAge(maxAgeMs)}`,
-  fix: 'Run fleet backup save --to DIR, and check its schedule.',
-  library: { fix: 'Call saveBackup, and check its schedule.' },
-  example: { ageMs: 180_000_000, maxAgeMs: 93_600_000 },
-});
-
 export const backupMissing = declareError('BACKUP_MISSING', {
   explanation:
     'This machine has saved the last complete backup, and its directory is not there. This is a warning.',
@@ -165,4 +156,14 @@ export const backupMissing = declareError('BACKUP_MISSING', {
   fix: 'Mount its disk. If it was deleted, save a new one: fleet backup save --to DIR',
   library: { fix: 'Mount its disk. If it was deleted, call saveBackup.' },
   example: { path: '/backup/shop/2027-01-09T030000Z' },
+});
+
+export const restoredNotRunning = stillUnhealthy.variant({
+  message: ({ waitMs, reasons }: { waitMs: number; reasons: readonly string[] }) =>
+    `the data is restored, but after ${formatDeadline(waitMs)} not all workloads run:\n${atMost(reasons, 'problem').join('\n')}`,
+  fix: 'Fix these problems, and wait with fleet status --wait. The restore need not be repeated.',
+  library: {
+    fix: 'Fix these problems, and call status with the option waitMs. The restore need not be repeated.',
+  },
+  example: { waitMs: 600_000, reasons: ['pod shop/db-0: the image postgres:15 cannot be pulled'] },
 });

@@ -1,7 +1,7 @@
 import { FleetError, type Problem } from '../../core/errors.ts';
 import { globMatcher } from '../../core/glob.ts';
 import { shortReason } from '../../core/shortened.ts';
-import { oneLine } from '../../core/wording.ts';
+import { atMost, oneLine } from '../../core/wording.ts';
 import { isCoreDns } from '../addons/dns-state.ts';
 import { releaseMissing } from '../charts/facts/helm-charts.ts';
 import { startGraceS } from '../facts/pod-trouble.ts';
@@ -12,7 +12,7 @@ import { volumeDataMissing, volumesBegunAnew } from '../volumes/error-codes.ts';
 import { chartHasFailed, chartWithoutRelease, clusterUnhealthy, secondNode } from './error-codes.ts';
 import type { ObservedCluster } from './observe-cluster.ts';
 import type { ObservedChart, ObservedServices } from './observe-services.ts';
-import { atMost, isNotInstalled, podLines } from './problems.ts';
+import { isNotInstalled, podLines } from './problems.ts';
 
 /** The one verdict of `status`, with and without a wait. */
 export interface Health {

@@ -1,6 +1,14 @@
 import type { FleetError, Problem } from '../../core/errors.ts';
 import type { Fact } from '../../engine/fact.ts';
 import type { Host } from '../../engine/fleet.ts';
+import {
+  backupAgeProblem,
+  backupRecord,
+  clusterCreation,
+  type LastBackup,
+  lastBackupOf,
+  newestBackup,
+} from '../backups/last-backup.ts';
 import type { SharedRecord } from '../facts/cluster-record.ts';
 import { type K3sNode, k3sNodes } from '../facts/nodes.ts';
 import { selinuxProblems } from '../host/selinux-problems.ts';
@@ -11,7 +19,7 @@ import { podNetworkRequest } from '../operation/pod-network.ts';
 import type { HostQueries, QueryResult } from '../operation/query-hosts.ts';
 import { type ClusterIdentity, hostsThatAre } from '../planner/cluster-identity.ts';
 import { agentTokenNotSaved } from '../preflight/error-codes.ts';
-import { observedNodes, recoveryFacts } from '../recovery/observed-nodes.ts';
+import { basicFacts, observationOf } from '../restore/observation.ts';
 import type { Role } from '../rules/paths.ts';
 import { scheduleError } from '../snapshots/schedule-failure.ts';
 import { newestDirectories, savedDirectories } from '../volumes/facts/saved-directories.ts';
@@ -20,14 +28,6 @@ import { type ApiAddress, apiAddress, vipFact } from './api-address.ts';
 import { type DataAdvice, dataAdvice } from './data-advice.ts';
 import { nodeUnderPressure, selinuxMismatch } from './error-codes.ts';
 import { type ExpiryProblem, kubeconfigExpiry, nodeExpiryProblems } from './expiry-problems.ts';
-import {
-  backupAgeProblem,
-  backupRecord,
-  clusterCreation,
-  type LastBackup,
-  lastBackupOf,
-  newestBackup,
-} from './last-backup.ts';
 import { type NodeStatus, nodeStatus, type Side, type StatusFacts, statusFacts } from './node-status.ts';
 import { observeServices, type ServicesReading, serviceFacts } from './observe-services.ts';
 import { quorumWarning } from './quorum-warning.ts';
@@ -103,7 +103,7 @@ export class ClusterObserver {
       this.#targets.map(({ host, role, facts }) => {
         const all = [
           ...Object.values(facts),
-          ...recoveryFacts(nodeViewOf(this.loaded, host)),
+          ...basicFacts(nodeViewOf(this.loaded, host)),
           ...agentFacts(nodeViewOf(this.loaded, host)),
           ...(role === 'server' ? [this.#vip, backupRecord, savedDirectories] : []),
           ...(host.name === this.#apiServer ? serviceFacts(this.loaded, host.name) : []),
@@ -112,7 +112,7 @@ export class ClusterObserver {
       }),
     );
     const resultOf = new Map(results.map((result) => [result.host, result]));
-    const observed = observedNodes(this.loaded, resultOf);
+    const observed = await observationOf(this.loaded, resultOf, this.queries.reader(results));
     const { identity } = observed;
     const elsewhere = hostsThatAre(identity, 'stale', 'foreign');
     const ofCluster = results.filter(({ host }) => !elsewhere.includes(host));

@@ -19,10 +19,11 @@ import type { K3sNodeView } from '../node-view/node-view.ts';
 import { k3sSetting } from '../node-view/written-settings.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import type { QueryResult } from '../operation/query-hosts.ts';
-import { type HostedVolume, judgeDirectories } from '../volumes/begun-anew.ts';
-import { type PinnedVolume, pinnedVolumes } from '../volumes/facts/pinned-volumes.ts';
+import { findSpares, type HostedVolume, judgeDirectories } from '../volumes/disks.ts';
+import { type PinnedVolume, pinnedVolumes, provisionedAmong } from '../volumes/facts/pinned-volumes.ts';
 import type { SavedDirectories } from '../volumes/facts/saved-directories.ts';
-import { existingPathFacts, expectedVolumes, type LostVolume, lostAmong } from '../volumes/lost-volumes.ts';
+import { expectedVolumes, type LostVolume } from '../volumes/lost-volumes.ts';
+import { type KeptDirectory, keptDirectories } from '../volumes/spares.ts';
 import { podReleased } from '../workloads/error-codes.ts';
 import { type ServedAddress, servedAddresses } from './facts/served-addresses.ts';
 import type { NodeStatus } from './node-status.ts';
@@ -49,6 +50,8 @@ export interface ObservedServices {
   }[];
   readonly lostVolumes?: readonly LostVolume[];
   readonly begunAnew?: readonly HostedVolume[];
+  /** What restores have set aside, and other directories that no volume owns. */
+  readonly keptDirectories?: readonly KeptDirectory[];
   /** The patterns of `workload_exempt`. */
   readonly exempt?: readonly string[];
 }
@@ -69,6 +72,9 @@ interface KnownNodes {
   /** The directories that their volumes had at the last backup. */
   readonly saved: SavedDirectories['volumes'];
 }
+
+/** A directory that takes longer is shown without its size. */
+const measuringS = 2;
 
 /** What to ask one server for `observeServices`. */
 export function serviceFacts(loaded: LoadedCluster, host: string): readonly AnyFact<unknown>[] {
@@ -114,17 +120,15 @@ export async function observeServices(
   if (volumes === undefined) return without('it has not listed the volumes');
   const nodeNames = new Map(known.statuses.map(({ host, node }) => [host, node]));
   const expected = expectedVolumes(volumes, known.nodes, nodeNames);
-  const existing = [...existingPathFacts(expected)].map(
-    async ([host, fact]) => [host, await reader.ask(host, fact)] as const,
-  );
-  const hosted = volumes.flatMap(({ name, dataPath }) =>
-    name in known.saved
-      ? expected.flatMap(({ claim, path, host }) =>
-          path === dataPath && host ? { name, claim, path, host } : [],
-        )
-      : [],
-  );
-  const judged = await judgeDirectories(loaded, reader, hosted, { saved: known.saved, pinned: volumes });
+  const hosted = expected.flatMap(({ host, ...volume }) => (host === undefined ? [] : { ...volume, host }));
+  const owned = volumes.flatMap(({ dataPath }) => dataPath ?? []);
+  const parents = provisionedAmong(volumes).map(({ path }) => ({ path }));
+  const hosts = known.statuses.flatMap(({ host, error }) => (error === undefined ? host : []));
+  const [judged, spares] = await Promise.all([
+    judgeDirectories(loaded, reader, hosted, { saved: known.saved, pinned: volumes }),
+    findSpares(loaded, reader, hosts, [...hosted, ...parents], measuringS),
+  ]);
+  const missing = judged.filter(({ loss }) => loss === 'missing');
   return {
     services: {
       manifests: manifests.manifests,
@@ -132,8 +136,14 @@ export async function observeServices(
       pods: notRunningIn(workloads, unreadyNodes(known)),
       addresses,
       dns: result.of(dnsState(setup)),
-      lostVolumes: lostAmong(expected, new Map(await Promise.all(existing))),
-      begunAnew: judged.filter(({ hasBegunAnew }) => hasBegunAnew),
+      lostVolumes: expected.filter(
+        (one) => one.host === undefined || missing.some(({ name }) => name === one.name),
+      ),
+      begunAnew: judged.filter(({ loss }) => loss === 'begun anew'),
+      keptDirectories: keptDirectories(
+        spares.filter(({ path }) => !owned.includes(path)),
+        volumes,
+      ),
       secondNodes: secondNodes(loaded, known, volumes),
       exempt: firstServerOf(server).settings.workloadExempt,
     },

@@ -1,6 +1,6 @@
 import { groupBy } from '../../core/grouping.ts';
 import { shortReason } from '../../core/shortened.ts';
-import { nameList, oneLine } from '../../core/wording.ts';
+import { maxLines, nameList, oneLine } from '../../core/wording.ts';
 import type { NotRunning } from '../health/not-running.ts';
 import { lacksK3s } from './node-status.ts';
 import type { ObservedCluster } from './observe-cluster.ts';
@@ -24,17 +24,6 @@ export function podLines(
     const runs = wanted === undefined ? '' : `${ready} of ${wanted} run, `;
     return `${oneLine(`${namespace}/${name}`)}: ${runs}${paint(shortReason(reason), first)}`;
   });
-}
-
-/** The limit for lists of pods and addresses; further lines are only counted. */
-const maxLines = 10;
-
-/** The first lines, and how many others there are. */
-export function atMost(lines: readonly string[], noun: string): readonly string[] {
-  const rest = lines.length - maxLines;
-  return rest <= 0
-    ? lines
-    : [...lines.slice(0, maxLines), `and ${rest} more ${noun}${rest === 1 ? '' : 's'}`];
 }
 
 /** Whether every server is known to have no k3s, as before the first `fleet up`. */

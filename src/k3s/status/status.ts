@@ -1,7 +1,8 @@
 import type { ErrorCode } from '../../core/declare-error.ts';
 import { FleetError, type Problem, usageError } from '../../core/errors.ts';
-import { oneLine } from '../../core/wording.ts';
+import { atMost, oneLine } from '../../core/wording.ts';
 import { changesByHost } from '../../engine/events/plan-counts.ts';
+import type { LastBackup } from '../backups/last-backup.ts';
 import { isListed } from '../health/not-running.ts';
 import { type HistoryEntry, publicEntry } from '../history/history.ts';
 import { historyWarningIn, warningOf } from '../history/warnings.ts';
@@ -17,12 +18,10 @@ import { type ApiAddress, withProbe } from './api-address.ts';
 import { backupMissing, stillUnhealthy, waitWithoutServer } from './error-codes.ts';
 import type { ServedAddress } from './facts/served-addresses.ts';
 import { type Health, healthOf, isWarning } from './health.ts';
-import type { LastBackup } from './last-backup.ts';
 import type { NodeStatus } from './node-status.ts';
 import { ClusterObserver, type ObservedCluster } from './observe-cluster.ts';
 import type { ObservedServices } from './observe-services.ts';
 import { type PodNetworkStatus, podNetworkStatus } from './pod-network-status.ts';
-import { atMost } from './problems.ts';
 import { isHopeless, untilHealthy } from './wait.ts';
 
 /** Long enough for one lost packet, which TCP retransmits after a second. */
@@ -47,7 +46,8 @@ export interface StatusOptions {
 }
 
 /** The document of `fleet status --output json`. Secrets are masked. */
-export interface StatusReport extends Partial<Pick<ObservedServices, 'charts' | 'manifests' | 'pods'>> {
+export interface StatusReport
+  extends Partial<Pick<ObservedServices, 'charts' | 'manifests' | 'pods' | 'keptDirectories'>> {
   readonly cluster: string;
   readonly apiAnswers: boolean;
   /** `initial`, or the ID that the last restore gave the cluster. */
@@ -172,6 +172,7 @@ function reportOf(
     manifests: services?.manifests,
     pods: services?.pods.filter(isListed),
     addresses: services?.addresses.map(({ ageS: _age, ...address }) => address),
+    keptDirectories: services?.keptDirectories,
     missing: [...health.failures, ...health.starting],
     starting: health.starting,
     lastChange: drift.lastChange,
@@ -204,8 +205,12 @@ async function driftOf(
   const ofHistory = plan.flatMap((event) => historyWarningIn(event) ?? []);
   // With --all, warnings are collected from events.
   for (const event of plan) if (historyWarningIn(event) !== undefined) context.emit(event);
-  if (plan.some(({ kind }) => kind === 'run-failed' || kind === 'host-failed'))
-    return { lastChange, warnings: ofHistory };
+  const errors = plan.flatMap((event) =>
+    event.kind === 'run-failed' || event.kind === 'host-failed' ? event.error : [],
+  );
+  // Without agents, only the kubeconfig shows that empty servers may replace lost ones.
+  const taken = errors.filter(({ code }) => code === 'CONTEXT_TAKEN').map(warningOf);
+  if (errors.length > 0) return { lastChange, warnings: [...ofHistory, ...taken] };
   const warnings = plan.flatMap((event) =>
     event.kind === 'warning' && driftWarnings.has(event.code) ? [warningOf(event)] : [],
   );

@@ -8,7 +8,9 @@ import { controlledWait, type Decision, type Poll } from '../workloads/controlle
 import { type ClaimPod, readClaimPods, type Unavailable } from './claim-pods.ts';
 import { moveStopped } from './error-codes.ts';
 import {
+  type ClaimObject,
   manifestOf,
+  pathOf,
   policyAnnotation,
   selectedNodeOf,
   termsOf,
@@ -18,14 +20,12 @@ import {
 import { endPod } from './pod-waits.ts';
 
 /**
- * Deletes PersistentVolumes and creates them again, because their node affinity cannot be changed. Each poll sends the next request that
+ * Deletes PersistentVolumes and creates them again, because their node affinity and path cannot be changed. Each poll sends the next request that
  * the objects call for, so that any later run can continue. The manifests must be in the cluster record first.
  */
 
 /** The scheduler has set it, for the provisioner. */
 const claimNodeAnnotation = 'volume.kubernetes.io/selected-node';
-
-type ClaimObject = ApiObject<unknown, { readonly phase?: string }>;
 
 export interface Binding {
   readonly volume: VolumeObject | undefined;
@@ -122,8 +122,9 @@ export const bind: Reconcile = (manifest, { volume, claim, pods }) => {
       writes: [create(apiPath('v1', 'persistentvolumes'), manifest)],
     };
   const { resourceVersion, deletionTimestamp, annotations = {} } = volume.metadata;
-  if (deletionTimestamp !== undefined || !isDeepStrictEqual(termsOf(volume), termsOf(manifest)))
-    return deleteVolume(volume);
+  const isInPlace =
+    isDeepStrictEqual(termsOf(volume), termsOf(manifest)) && pathOf(volume) === pathOf(manifest);
+  if (deletionTimestamp !== undefined || !isInPlace) return deleteVolume(volume);
   if (policyAnnotation in annotations) {
     const patch = {
       metadata: { resourceVersion, annotations: { [policyAnnotation]: null } },

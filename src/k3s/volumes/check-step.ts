@@ -1,6 +1,6 @@
 import { argumentsOf } from '../../ansible/steps/arguments.ts';
 import { ifReadable } from '../../core/or-else.ts';
-import { askEach, askStable, type Fact, type Queries } from '../../engine/fact.ts';
+import { askEach, askStable, type Queries } from '../../engine/fact.ts';
 import { hostless } from '../../engine/phrase.ts';
 import { type HostView, unchanged, unchangedBut } from '../../engine/step.ts';
 import { type NodeIdentity, nodeIdentity } from '../facts/node-identity.ts';
@@ -13,7 +13,9 @@ import { k3sNode, observedNodeName } from '../node-view/node.ts';
 import type { K3sNodeView } from '../node-view/node-view.ts';
 import { volumeDataMissing } from './error-codes.ts';
 import { type PinnedVolume, pinnedVolumes } from './facts/pinned-volumes.ts';
-import { existingPathFacts, expectedVolumes, type LostVolume, lostAmong } from './lost-volumes.ts';
+import { foundDirectories } from './facts/saved-directories.ts';
+import { expectedVolumes, type LostVolume } from './lost-volumes.ts';
+import { type FoundDirectory, lossOf } from './rules/saved-directory.ts';
 
 const args = argumentsOf([], {});
 
@@ -22,7 +24,7 @@ interface Observed {
   readonly nodes?: K3sNodes;
   /** By host. */
   readonly identities?: ReadonlyMap<string, NodeIdentity | undefined>;
-  readonly existing?: ReadonlyMap<string, readonly string[] | undefined>;
+  readonly existing?: ReadonlyMap<string, ReadonlyMap<string, FoundDirectory> | undefined>;
 }
 
 /** The result of `k3s_volumes`. */
@@ -54,16 +56,25 @@ export const k3sVolumesStep = k3sStep<typeof args, Observed>({
     } as Queries<Observed>;
   },
   followUp(observed, _args, host) {
-    const facts = existingPathFacts(expectedIn(observed, host));
-    if (facts.size === 0) return undefined;
-    const existing = askEach([...facts.keys()], (name) => facts.get(name) as Fact<readonly string[]>);
+    const [expected, peers] = [expectedIn(observed, host), peersOf(host)];
+    const hosts = [...new Set(expected.flatMap((one) => one.host ?? []))];
+    if (hosts.length === 0) return undefined;
+    const existing = askEach(hosts, (name) =>
+      foundDirectories(
+        (peers.get(name) as K3sNodeView).settings.k3sServerLocation,
+        expected.filter((one) => one.host === name),
+      ),
+    );
     return { existing: { ...existing, isContext: true, isStable: true } } as Queries<Observed>;
   },
   plan(observed, _args, host) {
     const { nodes } = observed;
     if (nodes !== undefined && ('unavailable' in nodes || observed.volumes === undefined))
       return unchanged('the API has not listed the volumes', { isUnchecked: true } satisfies VolumesState);
-    const volumes = lostAmong(expectedIn(observed, host), observed.existing ?? new Map());
+    const volumes = expectedIn(observed, host).filter(({ host, path }) => {
+      const found = observed.existing?.get(host ?? '');
+      return host === undefined || (found !== undefined && lossOf(found.get(path)) !== undefined);
+    });
     if (volumes.length === 0) return unchanged('no local volume has lost its data');
     const result: VolumesState = { lostClaims: volumes.map(({ claim }) => claim) };
     return { ...unchangedBut('local volumes have lost their data', volumeDataMissing({ volumes })), result };

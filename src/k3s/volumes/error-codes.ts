@@ -39,6 +39,7 @@ export const volumeDataMissing = declareError('VOLUME_DATA_MISSING', {
   example: {
     volumes: [
       {
+        name: 'pvc-1f0c',
         claim: 'shop/data-db-0',
         path: '/var/lib/rancher/k3s/storage/pvc-1f0c_shop_data-db-0',
         host: 'agent1',

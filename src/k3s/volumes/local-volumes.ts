@@ -10,22 +10,26 @@ import type { K3sNodeView } from '../node-view/node-view.ts';
 import { directorySizes } from './facts/directories.ts';
 import { nodesOfVolume, type PinnedVolume, pinnedVolumes } from './facts/pinned-volumes.ts';
 import { claimText, type MovedVolume, type PlannedMove } from './rules/move.ts';
+import { claimOfDirectory, originOfSpare } from './spares.ts';
 
 /** The volumes that the local-path provisioner has made on a host. It names each directory `VOLUME_NAMESPACE_CLAIM`. */
 
-/** The name of the PersistentVolume. */
-export function volumeNameOf(directory: string): string {
-  return posix.basename(directory).replace(/_.*/s, '');
+/** After a restore a volume may have a directory with another ID. */
+export function ownsDirectory({ name, dataPath }: PinnedVolume, directory: string): boolean {
+  const own = posix.basename(directory);
+  return dataPath === undefined ? own.replace(/_.*/s, '') === name : posix.basename(dataPath) === own;
 }
 
 /** `the claim shop/data-db-0 (10Gi, 48.0 MB used)`. The directory tells the claim also if no API answers. */
 export function localVolumeText(
   directory: string,
-  volumes: readonly PinnedVolume[] = [],
+  volumes?: readonly PinnedVolume[],
   usedBytes?: number,
 ): string {
-  const volume = volumes.find(({ name }) => name === volumeNameOf(directory));
-  const claim = volume?.claim || posix.basename(directory).split('_').slice(1).join('/');
+  const volume = volumes?.find((one) => ownsDirectory(one, directory));
+  if (volume === undefined && (volumes !== undefined || claimOfDirectory(directory) === ''))
+    return `${directory} (${usedBytes === undefined ? '' : `${formatBytes(usedBytes)} used: `}${originOfSpare(directory, volumes ?? [])})`;
+  const claim = volume?.claim || claimOfDirectory(directory);
   return sizedClaimText({ name: directory, claim, capacity: volume?.capacity, usedBytes });
 }
 
@@ -52,7 +56,7 @@ export function volumesIn(
   { volumes = [], nodes }: { volumes: readonly PinnedVolume[] | undefined; nodes: readonly K3sNode[] },
 ): readonly string[] {
   return volumes
-    .filter(({ name }) => directories.some((directory) => volumeNameOf(directory) === name))
+    .filter((volume) => directories.some((directory) => ownsDirectory(volume, directory)))
     .filter((volume) => nodesOfVolume(volume, nodes, [node]).join() === node)
     .map(({ name }) => name);
 }

@@ -1,11 +1,11 @@
-import type { Fact } from '../../engine/fact.ts';
 import type { K3sNode } from '../facts/nodes.ts';
-import { existingPaths } from './facts/directories.ts';
 import { nodesOfVolume, type PinnedVolume } from './facts/pinned-volumes.ts';
 
-/** Finds the bound local volumes whose data is not where their pods look for it. */
+/** Where the pods of bound local volumes look for their data. */
 
 export interface LostVolume {
+  /** Of the PersistentVolume. */
+  readonly name: string;
   /** `namespace/name` */
   readonly claim: string;
   readonly path: string;
@@ -24,32 +24,12 @@ export function expectedVolumes(
 ): readonly LostVolume[] {
   const hosts = new Map([...nodeNames].map(([host, node]) => [node, host]));
   return volumes.flatMap((volume): readonly LostVolume[] => {
-    const { claim, dataPath: path } = volume;
+    const { name, claim, dataPath: path } = volume;
     if (path === undefined || volume.claimUid === undefined || volume.isReleased || volume.isDeleted)
       return [];
     const [node, other] = nodesOfVolume(volume, nodes, hosts.keys());
-    if (node === undefined) return [{ claim, path }];
+    if (node === undefined) return [{ name, claim, path }];
     const host = other === undefined ? hosts.get(node) : undefined;
-    return host === undefined ? [] : [{ claim, path, host }];
+    return host === undefined ? [] : [{ name, claim, path, host }];
   });
-}
-
-/** By host. */
-export function existingPathFacts(
-  expected: readonly LostVolume[],
-): ReadonlyMap<string, Fact<readonly string[]>> {
-  const hosts = new Set(expected.flatMap(({ host }) => host ?? []));
-  const pathsOn = (name: string): string[] =>
-    expected.flatMap(({ host, path }) => (host === name ? path : []));
-  return new Map([...hosts].map((host) => [host, existingPaths(pathsOn(host))]));
-}
-
-/** @param existing the results of `existingPathFacts`. Nothing is known of a host without one */
-export function lostAmong(
-  expected: readonly LostVolume[],
-  existing: ReadonlyMap<string, readonly string[] | undefined>,
-): readonly LostVolume[] {
-  return expected.filter(
-    ({ host, path }) => host === undefined || existing.get(host)?.includes(path) === false,
-  );
 }

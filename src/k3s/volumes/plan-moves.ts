@@ -11,10 +11,10 @@ import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import { type HostQueries, queryEach, withHostQueries } from '../operation/query-hosts.ts';
 import { readNotes } from '../operation/server-notes.ts';
 import { evictionThreshold } from '../rules/eviction.ts';
-import { judgeDirectories } from './begun-anew.ts';
 import { rebindingRefusal } from './binding.ts';
 import { type Candidate, chooseTargets, type LiveSource } from './choose-targets.ts';
 import { scheduling } from './claim-users.ts';
+import { judgeDirectories } from './disks.ts';
 import { moveStopped, noTargetForVolumes, volumesBegunAnew, volumesNotMovable } from './error-codes.ts';
 import { directorySizes, existingPaths, fixedPaths, usedPaths } from './facts/directories.ts';
 import {
@@ -81,7 +81,7 @@ export function planMoves(
     const saved = newestDirectories(await readNotes(loaded, query, savedDirectories)).volumes;
     // The move would make the new content the volume's own, and leave the real one behind.
     const anew = (await judgeDirectories(loaded, query.reader(hosted), hosted, { saved, pinned })).filter(
-      ({ hasBegunAnew }) => hasBegunAnew,
+      ({ loss }) => loss === 'begun anew',
     );
     if (anew.length > 0) throw new FleetError(volumesBegunAnew({ volumes: anew }));
     const holder = sources.find((source) => source.volumes.length > 0);

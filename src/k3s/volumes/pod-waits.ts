@@ -82,7 +82,11 @@ function endPods(how: Ending, { reading, results = [] }: Poll<Pods>): Decision<u
  * Has the present pods of volumes deleted, and does not wait for their end. One that could not mount its volume would try again only after
  * minutes. A pod without a controller stays.
  */
-export function replacePodsWait(server: string, volumes: readonly MovedVolume[], on: MoveEnd): Wait {
+export function replacePodsWait(
+  server: string,
+  volumes: readonly MovedVolume[],
+  on: Pick<MoveEnd, 'host'>,
+): Wait {
   return controlledWait<readonly string[] | undefined, Pods>({
     what: `the deletion of the pods of ${claimsText(volumes)}`,
     host: server,

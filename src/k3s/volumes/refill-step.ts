@@ -16,12 +16,26 @@ import { type ClaimPod, claimPods, type Unavailable } from './claim-pods.ts';
 import { refillStopped } from './error-codes.ts';
 import { fixedPaths, usedPaths } from './facts/directories.ts';
 import { type PinnedVolume, pinnedVolumes, provisionedAmong } from './facts/pinned-volumes.ts';
-import { forNode, isOnNode, labelled } from './facts/volume-manifest.ts';
+import {
+  forNode,
+  isOnNode,
+  labelled,
+  pathOf,
+  type VolumeManifest,
+  withPath,
+} from './facts/volume-manifest.ts';
 import { keepScript } from './moment.ts';
 import { replacePodsWait } from './pod-waits.ts';
 import { claimsText, claimText } from './rules/move.ts';
 import { asidePath, type Part, type Refill, type RefilledVolume, stagedPath } from './rules/refill.ts';
-import { extractScript, flushFunction, makeParent, type StreamEnd, unpackScript } from './stream.ts';
+import {
+  extractScript,
+  flushFunction,
+  makeEmpty,
+  makeParent,
+  type StreamEnd,
+  unpackScript,
+} from './stream.ts';
 
 const args = argumentsOf(['volume'], {
   volume: text('The first PersistentVolume of those that fleet backup restore puts back together.'),
@@ -74,9 +88,11 @@ export const k3sVolumesRefilledStep = k3sStep<typeof args, Observed>({
     const { nodes, pods } = observed;
     const target = nodeNamed(nodes, to.node);
     if (target === undefined || 'unavailable' in pods) return stop(`the API has not listed ${to.node}`);
-    const manifests = provisionedAmong(observed.volumes ?? []).flatMap(({ name, path, manifest }) =>
-      volumes.some((one) => one.name === name && one.path === path) ? manifest : [],
-    );
+    const listed = provisionedAmong(observed.volumes ?? []);
+    const manifests = volumes.flatMap(({ name, blank }) => {
+      const own = listed.find((one) => one.name === name)?.manifest;
+      return own ?? (blank === undefined ? [] : (JSON.parse(blank) as VolumeManifest));
+    });
     if (manifests.length < volumes.length) return stop('a PersistentVolume was deleted since the plan');
     const [fixed] = observed.fixed.get(to.host) ?? [];
     if (fixed !== undefined)
@@ -100,11 +116,21 @@ export const k3sVolumesRefilledStep = k3sStep<typeof args, Observed>({
       deadlineMs: flushDeadlineMs,
       script,
     });
-    const moved = manifests.flatMap((one) =>
-      isOnNode(one, labelled(target)) ? [] : (forNode(one, labelled(target)) ?? []),
+    const moved = volumes.flatMap(({ path }, index) => {
+      const manifest = manifests[index] as VolumeManifest;
+      const isInPlace = isOnNode(manifest, labelled(target)) && pathOf(manifest) === path;
+      return isInPlace ? [] : (forNode(withPath(manifest, path), labelled(target)) ?? []);
+    });
+    const redirected = volumes.filter(({ former }) => former !== undefined);
+    const freed = redirected.flatMap(({ former }) =>
+      former ? { ...on('free the former path', unblockPath(former.path)), host: former.host } : [],
     );
     const actions: readonly Action[] = [
-      ...filled.flatMap((one) => stage(one, { host: to.host, dataFolder, path: stagedPath(one) })),
+      ...filled.flatMap((one): readonly Action[] =>
+        one.content === 'nothing'
+          ? [on(`make an empty directory for ${claimText(one)}`, makeEmpty(stagedPath(one)))]
+          : stage(one, { host: to.host, dataFolder, path: stagedPath(one) }),
+      ),
       ...(filled.length === 0
         ? []
         : [
@@ -112,12 +138,17 @@ export const k3sVolumesRefilledStep = k3sStep<typeof args, Observed>({
             replacePodsWait(host.name, filled, to),
             on('put the restored content in place', putInPlace(filled)),
           ]),
-      ...rebindActions(identifyCluster(observed.identities), moved, host.name, host.name),
+      ...rebindActions(identifyCluster(observed.identities), moved, { server: host.name, own: host.name }, [
+        ...(redirected.length === 0 ? [] : [replacePodsWait(host.name, redirected, to)]),
+        ...freed,
+      ]),
     ];
+    const isEmpty = filled.every(({ content }) => content === 'nothing');
+    const verb = filled.length === 0 ? 'bind' : isEmpty ? 'create an empty volume for' : 'restore';
     const [first, ...rest] = actions;
     if (first === undefined) return unchanged(`the volumes are on ${to.host}`);
     return change('a backup is restored', [first, ...rest], {
-      does: [`${filled.length === 0 ? 'bind' : 'restore'} ${claimsText(volumes)} on ${to.host}`],
+      does: [`${verb} ${claimsText(volumes)} on ${to.host}`],
       imperative: true,
       after: {},
     });
@@ -137,7 +168,7 @@ ${script}`;
 }
 
 function stage(volume: RefilledVolume, end: StreamEnd): readonly Pipe[] {
-  if (volume.content === undefined) return [];
+  if (typeof volume.content !== 'object') return [];
   const { isGnu, archive, secondPass } = volume.content;
   const pipe = (what: string, { read, sizeBytes }: Part, script: ShellScript): Pipe => ({
     kind: 'pipe',
@@ -156,20 +187,26 @@ function stage(volume: RefilledVolume, end: StreamEnd): readonly Pipe[] {
   return [{ ...pipe('unpack', archive, unpackScript(end, isGnu)), showsProgress: true }, ...(passes ?? [])];
 }
 
+const awaited = 'awaits-fleet-backup-restore';
+
 /** A link to nothing: fleet takes the volume for lost, and the kubelet can neither mount it nor create an empty `hostPath` in its place. */
-export function blockPath(path: string): ShellScript {
-  const target = 'awaits-fleet-backup-restore';
+function blockPath(path: string): ShellScript {
   return sh`${makeParent(path)}
-[ -e ${path} ] || [ "$(readlink ${path})" = ${target} ] || ln -s ${target} ${path} ||
+[ -e ${path} ] || [ "$(readlink ${path})" = ${awaited} ] || ln -s ${awaited} ${path} ||
   { echo ${`${path} may be a link to a disk that is not mounted. Mount that, or delete the link.`} >&2; exit 1; }`;
 }
 
-function setAside(volumes: readonly RefilledVolume[], stamp: string): ShellScript {
+function unblockPath(path: string): ShellScript {
+  return sh`[ "$(readlink ${path})" != ${awaited} ] || rm ${path}`;
+}
+
+/** Keeps the pods of volumes from starting, and whatever they have under another name. */
+export function setAside(volumes: readonly RefilledVolume[], stamp: string): ShellScript {
   const each = (script: (volume: RefilledVolume) => ShellScript): ShellScript =>
     lines(...volumes.map(script));
   return sh`${flushFunction}
 fail() { echo "$1" >&2; exit 1; }
-${each((volume) => sh`flush ${stagedPath(volume)} || exit 1`)}
+${each((volume) => (volume.content === undefined ? sh`:` : sh`flush ${stagedPath(volume)} || exit 1`))}
 ${each(({ path, claim, mayHaveData }) =>
   mayHaveData
     ? sh`:`

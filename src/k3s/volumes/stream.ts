@@ -55,6 +55,13 @@ rm -rf ${end.path} && mkdir -m 0700 ${end.path} || exit 1
 ${extractScript(end, isGnu)}`;
 }
 
+/** As the `setup` script of k3s' provisioner makes a volume. */
+export function makeEmpty(path: string): ShellScript {
+  return sh`${makeParent(path)}
+rm -rf ${path} && mkdir -m 0777 ${path} || exit 1
+label ${path}; true`;
+}
+
 /** The provisioner gives it mode 0700. */
 export function makeParent(path: string): ShellScript {
   const parent = posix.dirname(path);

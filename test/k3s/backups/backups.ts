@@ -1,9 +1,7 @@
-/** Backups and machines, for tables. */
+/** Backups, for tables. */
 import { readFileSync } from 'node:fs';
-import type { Content } from '../../../src/k3s/backups/facts.ts';
 import type { Backup } from '../../../src/k3s/backups/folder.ts';
 import type { BackupIndex, SavedVolume } from '../../../src/k3s/backups/format.ts';
-import type { Machine } from '../../../src/k3s/backups/survey.ts';
 
 /** As fleet has written it for a real k3s. */
 export const indexText = readFileSync(new URL('backup-1.json', import.meta.url), 'utf8');
@@ -20,15 +18,4 @@ export function backupOn(day: number, more: Partial<Backup> = {}): Backup {
     damaged: [],
     ...more,
   };
-}
-
-/** @param content of the database's directory; `down` if it is unreachable */
-export function machine(name: string, content: Content | 'down', hasJoined = true): Machine {
-  return {
-    host: { name },
-    node: name,
-    hasJoined: hasJoined && content !== 'down',
-    failed: content === 'down' ? new Error('no answer') : undefined,
-    contents: new Map(content === 'down' ? [] : [[database.path, content]]),
-  } as never;
 }

@@ -50,8 +50,12 @@ describe('the backup of a cluster', () => {
     expect(stdout.split('\n').at(-2)).toMatch(/backups\/shop\/\d{4}-\d\d-\d\dT\d{6}Z$/);
     const id = await clusterId(lab);
     await Promise.all(['server-1', 'agent-1'].map((name) => reinstall(lab.nodes, name)));
+    for (const command of ['status', 'plan'])
+      expect(await screenOf(lab, command, 1)).toMatch(
+        /CONTEXT_TAKEN.*fleet backup restore DIR, and not fleet up/s,
+      );
     expect(await screenOf(lab, `backup restore ${keys.to} --identity ${keys.key} --check`, 2)).toMatch(
-      /reset the cluster to the backup of .*join agent-1/is,
+      /! reset the cluster to the backup of .*join agent-1/is,
     );
     await screenOf(lab, keys.restore());
     expect(await clusterId(lab)).toBe(id);
@@ -61,6 +65,12 @@ describe('the backup of a cluster', () => {
     });
     expect(await screenOf(lab, 'status -e backup_max_age=26h')).toMatch(/Last backup: .* ago/);
     await screenOf(lab, 'plan');
+  });
+
+  test('says how to go back if nothing is lost', async () => {
+    expect(await screenOf(lab, keys.restore())).toMatch(
+      /Nothing to restore.*--claim NAMESPACE\/NAME.*fleet snapshot restore \S+ --token \S+/s,
+    );
   });
 
   test('goes neither to the system disk when its own is away, nor unnoticed when it is deleted', async () => {
@@ -201,6 +211,58 @@ test(
 );
 
 test(
+  'a restore from an old checkout gives no server its manifests, and holds one lock',
+  variant,
+  async () => {
+    await using lab = await startLab({ servers: 3, vars });
+    const keys = await keysFor(lab);
+    const { directory } = lab.nodes;
+    const git = (...args: string[]) =>
+      execFileSync('git', [
+        '-C',
+        directory,
+        '-c',
+        'user.name=ops',
+        '-c',
+        'user.email=ops@example.com',
+        ...args,
+      ]);
+    const commit = async (value: string) => {
+      await writeFile(
+        join(directory, 'setting.yaml'),
+        `apiVersion: v1\nkind: ConfigMap\nmetadata: {name: setting, namespace: default}\ndata: {value: ${value}}\n`,
+      );
+      git('add', 'inventory.yml', 'setting.yaml');
+      git('commit', '-m', value);
+      await lab.cli.up();
+    };
+    await lab.nodes.writeInventory({ ...vars, extra_manifests: [join(directory, 'setting.yaml')] });
+    git('init', '-q');
+    await commit('first');
+    await screenOf(lab, keys.save);
+    await commit('second');
+    git('reset', '--hard', 'HEAD~');
+    await reinstall(lab.nodes, 'server-3');
+    expect(await screenOf(lab, keys.restore(), 1)).toMatch(
+      /CHECKOUT_BEHIND.*--allow-older-commit.*nothing was changed/s,
+    );
+    const check = `backup restore ${keys.to} --identity ${keys.key} --check --allow-older-commit`;
+    expect(await screenOf(lab, check, 2)).toContain('! Go back to an inventory older than');
+    git('reset', '--hard', 'ORIG_HEAD');
+    const running = lab.cli.start([...keys.restore().split(' '), '--output', 'json']);
+    const owners = () =>
+      Promise.all(lab.nodes.nodes.map((node) => on(lab, node, 'cat /run/fleet/lock/owner')));
+    await running.until((event) => event.kind === 'run-started');
+    running.kill('SIGSTOP');
+    const atFirst = await owners().finally(() => running.kill('SIGCONT'));
+    await running.until((event) => event.kind === 'task-started' && event.step === 'k3s_install');
+    expect([new Set(atFirst).size, await owners()]).toEqual([1, atFirst]);
+    expect((await running.ended).code).toBe(0);
+    await screenOf(lab, 'plan');
+  },
+);
+
+test(
   'a restore on a new server leaves an unreachable agent its Node, unless it is gone',
   variant,
   async () => {
@@ -290,7 +352,7 @@ describe('the backup of a cluster with an external database', variant, () => {
 
   test('gives its agent the new address after a restore that was killed', async () => {
     await killAfterJoin('server-1', 'nas', 'agent-1');
-    expect(await screenOf(lab, keys.restore())).toContain('To do: run fleet up on agent-1, nas');
+    expect(await screenOf(lab, keys.restore())).toContain('To do: run fleet up on agent-1');
     expect(await clusterNodes(lab.cli, 'shop')).toMatchObject({ 'agent-1': { ready: true } });
     expect(await screenOf(lab, 'status')).toMatch(/Last backup: .* ago/);
     expect(await screenOf(lab, keys.restore())).toContain('Nothing to restore');

@@ -15,11 +15,11 @@ import { backupsOfCluster, chooseBackups } from '../../../src/k3s/backups/choose
 import { expire, planExpiry } from '../../../src/k3s/backups/expire.ts';
 import { type Backup, findBackups } from '../../../src/k3s/backups/folder.ts';
 import { filesOf, filesOfVolume } from '../../../src/k3s/backups/format.ts';
+import { backupAgeProblem, backupRecord, newestBackup } from '../../../src/k3s/backups/last-backup.ts';
 import { NewFolder } from '../../../src/k3s/backups/new-folder.ts';
 import { listBackups } from '../../../src/k3s/backups/summary.ts';
 import { knownTargets } from '../../../src/k3s/backups/targets.ts';
 import type { OperationEvent } from '../../../src/k3s/operation/context.ts';
-import { backupAgeProblem, backupRecord, newestBackup } from '../../../src/k3s/status/last-backup.ts';
 import { emptyFolder } from '../../cli/run-fleet.ts';
 import { backupOn, database, index, indexText } from './backups.ts';
 

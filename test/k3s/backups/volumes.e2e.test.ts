@@ -191,8 +191,55 @@ mv kind old-kind; echo now a file > kind; rm -r old-kind/gone; mv away.tmp away`
       ).toContain('--confirm');
       expect(await entriesOn('agent-1')).toBe(basename(directoryOf('data')));
       const [, aside] =
-        /kept until you delete it: agent-1: (\S+)/.exec(await restore(' --claim default/data')) ?? [];
+        /kept until you delete them:\s+agent-1: (\S+) .*had before a restore/.exec(
+          await restore(' --claim default/data'),
+        ) ?? [];
       expect(await inVolume('data', `cat table ${aside}/table`)).toBe('rows\nnewer');
+      await on(lab, 'agent-1', `cp -a ${aside} ${storage}/pvc-later_default_wiki`);
+      const kinds = [
+        /before-restore.*what the claim default\/data had before a restore/,
+        /_wiki.*may be the only copy of data of the claim default\/wiki/,
+      ];
+      for (const command of ['status', 'remove agent-1 --yes']) {
+        const { stdout, stderr } = await lab.cli.run(command.split(' '));
+        for (const kind of kinds) expect(stdout + stderr).toMatch(kind);
+      }
+    });
+
+    test('come from the newest good copy by the command that a damaged one names', variant, async () => {
+      await provision('data');
+      await save();
+      await inVolume('data', 'echo newer > table');
+      await save();
+      const [first = '', second = ''] = backups();
+      writeFileSync(join(second, 'default_data.tar.age'), 'damaged');
+      await on(lab, 'agent-1', `rm -r ${directoryOf('data')}`);
+      const [, advice = ''] =
+        /BACKUP_DAMAGED.*newest good copy.*: fleet ([^\n]*)/s.exec(await restore('', 1)) ?? [];
+      expect(advice).toBe(`backup restore ${to} --claim default/data@${basename(first)}`);
+      await screenOf(lab, `${advice} --identity ${key} --yes --confirm shop`);
+      expect(await inVolume('data', 'cat table')).toBe('rows');
+    });
+
+    test('get their PersistentVolume back if a snapshot of a move lacks it', variant, async () => {
+      const classes = '/apis/storage.k8s.io/v1/storageclasses';
+      await api.send('POST', classes, {
+        metadata: { name: 'local-path' },
+        provisioner: 'rancher.io/local-path',
+        volumeBindingMode: 'WaitForFirstConsumer',
+      });
+      onTestFinished(() => api.send('DELETE', `${classes}/local-path`, {}));
+      await provision('data');
+      await deploy(['data']);
+      await save();
+      await inVolume('data', 'echo newer > table');
+      for (const command of [restoring(), 'repair --yes']) {
+        const volume = '/api/v1/persistentvolumes/pvc-data';
+        await api.send('DELETE', volume, {});
+        await api.send('PATCH', volume, { metadata: { finalizers: null } });
+        expect(await screenOf(lab, command)).toContain('bound the claim default/data');
+        expect([await nodeOf('data'), await inVolume('data', 'cat table')]).toEqual(['agent-1', 'newer']);
+      }
     });
 
     test('keep their last copy when their claim is deleted, and nothing else of its backup', async () => {

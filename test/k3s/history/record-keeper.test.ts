@@ -24,7 +24,12 @@ async function upOn(identity: ServerIdentity) {
   const recorder = new HistoryRecorder({
     hosts: ['a'],
     command: 'up',
-    keeper: new RecordKeeper({ facts: new Map([['a', fact]]), activity: 'up', acceptsNewCluster: false }),
+    keeper: new RecordKeeper({
+      facts: new Map([['a', fact]]),
+      activity: 'up',
+      acceptsNewCluster: false,
+      withOrphans: async (identity) => identity,
+    }),
     checkout: undefined,
     redactor: new Redactor(),
     note: () => {},

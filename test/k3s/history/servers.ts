@@ -72,7 +72,12 @@ export class Servers {
     return new HistoryRecorder({
       hosts: this.hosts,
       command,
-      keeper: new RecordKeeper({ facts: new Map(), activity: command, acceptsNewCluster: false }),
+      keeper: new RecordKeeper({
+        facts: new Map(),
+        activity: command,
+        acceptsNewCluster: false,
+        withOrphans: async (identity) => identity,
+      }),
       checkout: loaded?.checkout?.(),
       redactor,
       note: (message) => void this.notes.push(message),

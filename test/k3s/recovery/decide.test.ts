@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { Secret } from '../../../src/core/secrets/secret.ts';
 import type { Operation, RestoreRecord } from '../../../src/k3s/facts/cluster-record.ts';
 import { admission } from '../../../src/k3s/history/operation-table.ts';
-import { type Cure, findCure } from '../../../src/k3s/recovery/decide.ts';
+import { type Cure, findCure } from '../../../src/k3s/recovery/etcd-cure.ts';
 import { rotationWork } from '../../../src/k3s/recovery/open-rotation.ts';
 import { dataAdvice } from '../../../src/k3s/status/data-advice.ts';
 import { restoreOnS1 } from '../rules/identities-of.ts';

@@ -4,8 +4,8 @@ import type { Operation } from '../../../src/k3s/facts/cluster-record.ts';
 import type { EtcdMember } from '../../../src/k3s/facts/etcd-members.ts';
 import type { ServerIdentity } from '../../../src/k3s/facts/server-identity.ts';
 import { identifyCluster } from '../../../src/k3s/planner/cluster-identity.ts';
-import { findCure } from '../../../src/k3s/recovery/decide.ts';
-import type { ObservedNodes, ObservedServer } from '../../../src/k3s/recovery/observed-nodes.ts';
+import { findCure } from '../../../src/k3s/recovery/etcd-cure.ts';
+import type { Observation, ObservedServer } from '../../../src/k3s/restore/observation.ts';
 import type { RecoveryDecision } from '../../../src/k3s/restore/rules/recovery-decision.ts';
 import type { EtcdFault } from '../../../src/k3s/rules/log-causes.ts';
 import { recordedServer, restoreOnS1 } from '../rules/identities-of.ts';
@@ -36,7 +36,7 @@ export function memberOf(node: string, name = `${node}-00000001`): EtcdMember {
   return { id: node.slice(1), name, node, address: addressOf(node), isLearner: false };
 }
 
-export function observedOf(all: readonly Found[], operation: Operation = {}): ObservedNodes {
+export function observedOf(all: readonly Found[], operation: Operation = {}): Observation {
   const named = all.map((one, index) => ({ is: 'ready', ...one, host: `s${index + 1}` }));
   const listed = named.filter(({ is }) => is !== 'unlisted');
   const identities = listed.map(
@@ -64,6 +64,8 @@ export function observedOf(all: readonly Found[], operation: Operation = {}): Ob
           isInstalled: disk?.isInstalled !== false,
           isStopped: is === 'stopped',
           isNodeReady: isReady,
+          hasJoined: true,
+          hasNodeAddress: true,
           isReady,
           token: new Secret(token),
           oldTokens: old.map((one) => ({ until: new Date(0), token: new Secret(one) })),
@@ -88,6 +90,10 @@ export function observedOf(all: readonly Found[], operation: Operation = {}): Ob
     identity: identifyCluster(new Map(identities)),
     servers,
     agents: [],
+    isExternal: false,
+    unmanaged: [],
+    stores: [],
+    history: [],
     silent: listed.flatMap(({ host, is }) =>
       is === 'away' ? { host, node: host, addresses: [addressOf(host)], isServer: true } : [],
     ),
@@ -95,7 +101,7 @@ export function observedOf(all: readonly Found[], operation: Operation = {}): Ob
   };
 }
 
-export function planOf(observed: ObservedNodes, from?: string): RecoveryDecision {
+export function planOf(observed: Observation, from?: string): RecoveryDecision {
   const cure = findCure(observed, { from });
   if (cure.next !== 'recover') throw new Error(`no recovery, but ${JSON.stringify(cure)}`);
   const { plan } = cure;

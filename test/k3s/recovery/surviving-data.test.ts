@@ -1,7 +1,7 @@
 /** Runs the table "Which data survives" of docs/internals.md. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { type Cure, findCure } from '../../../src/k3s/recovery/decide.ts';
+import { type Cure, findCure } from '../../../src/k3s/recovery/etcd-cure.ts';
 import { recordedServer } from '../rules/identities-of.ts';
 import { away, type Found, missing, moved, observedOf, ready, starting, stopped } from './observed-of.ts';
 

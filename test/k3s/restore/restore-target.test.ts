@@ -7,7 +7,8 @@ import { otherDatastore } from '../../../src/k3s/restore/error-codes.ts';
 import {
   nameOnServer,
   refuseOtherDatastore,
-  restoreTargetOf,
+  snapshotNamed,
+  targetFor,
 } from '../../../src/k3s/restore/restore-target.ts';
 import type { ServerState } from '../../../src/k3s/snapshots/server-states.ts';
 import { emptyFolder, fleet } from '../../cli/run-fleet.ts';
@@ -25,14 +26,20 @@ function server(name: string, files: readonly string[]): ServerState {
 }
 
 function statesOf(servers: readonly ServerState[], operation = {}) {
-  return { servers, identity: identifyCluster(identitiesOf(['s1', 's2'], operation)) };
+  return {
+    stores: servers.map((one) => ({ ...one, etcdMinor: undefined })),
+    identity: identifyCluster(identitiesOf(['s1', 's2'], operation)),
+  };
 }
+
+const restoreTargetOf = (snapshot: string, states: ReturnType<typeof statesOf>) =>
+  targetFor(snapshotNamed({ snapshot }), states, now);
 
 describe('the server for a restore', () => {
   const servers = statesOf([server('s1', ['weekly-s1-1']), server('s2', ['nightly-s2-1'])]);
 
   it('is the one that has the snapshot', () => {
-    expect(restoreTargetOf('nightly-s2-1', false, servers, now)).toMatchObject({
+    expect(restoreTargetOf('nightly-s2-1', servers)).toMatchObject({
       target: { host: { name: 's2' } },
       stamp: '20261121-003000',
       isRestored: false,
@@ -42,7 +49,7 @@ describe('the server for a restore', () => {
   it('is the first server for a file of this machine', () => {
     const file = join(emptyFolder(), 'nightly-x-1');
     writeFileSync(file, 'x');
-    expect(restoreTargetOf(file, false, servers, now)).toMatchObject({
+    expect(restoreTargetOf(file, servers)).toMatchObject({
       target: { host: { name: 's1' } },
       snapshot: 'nightly-x-1',
       file,
@@ -59,7 +66,7 @@ describe('the server for a restore', () => {
     (name, phase, host, stamp, isRestored) => {
       const restore = { ...restoreOnS1, stamp: '20261120-000000', snapshot: 'weekly', on: 's2', phase };
       const states = statesOf([server('s1', ['weekly', 'nightly']), server('s2', ['weekly'])], { restore });
-      expect(restoreTargetOf(name, false, states, now)).toMatchObject({
+      expect(restoreTargetOf(name, states)).toMatchObject({
         target: { host: { name: host } },
         stamp,
         isRestored,
@@ -68,7 +75,7 @@ describe('the server for a restore', () => {
   );
 
   it('is an error if there is none, with the most similar name', () => {
-    expect(() => restoreTargetOf('nightly-s2-2', false, servers, now)).toThrow(
+    expect(() => restoreTargetOf('nightly-s2-2', servers)).toThrow(
       expect.objectContaining({ code: 'SNAPSHOT_UNKNOWN', fix: expect.stringContaining('nightly-s2-1') }),
     );
   });

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { identifyCluster } from '../../../src/k3s/planner/cluster-identity.ts';
+import type { Observation } from '../../../src/k3s/restore/observation.ts';
 import { decideRollback } from '../../../src/k3s/rollback/decide.ts';
 import { lossesWithSnapshot } from '../../../src/k3s/rollback/losses.ts';
-import type { ObservedCluster } from '../../../src/k3s/rollback/observe.ts';
 import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
 import { recordedServer, restoreOnS1 } from '../rules/identities-of.ts';
 import { dataOn } from '../rules/seen-of.ts';
@@ -27,7 +27,8 @@ const identityWith = (operation: object, disk: object = {}) =>
 function clusterOf(versions: string, { server, cluster, agent, isStopped }: Situation = {}) {
   const servers = versions.split(' ');
   return {
-    servers: servers.map((version) => ({
+    servers: [],
+    stores: servers.map((version) => ({
       host: { name: 's' },
       binary: { version: release(version) },
       data: dataOn.etcd,
@@ -36,17 +37,17 @@ function clusterOf(versions: string, { server, cluster, agent, isStopped }: Situ
       stored: [],
       ...server,
     })),
-    nodes: [...servers, agent ?? []].flat().map((version, index) => ({
+    agents: [...servers, agent ?? []].flat().map((version, index) => ({
       host: `h${index}`,
-      name: `n${index}`,
+      node: `n${index}`,
       version: release(version),
       isStopped,
     })),
-    identity: identityWith({}),
+    identity: identityWith({ rollback: (cluster as { record?: object })?.record }),
     unmanaged: [],
     history: [],
     ...cluster,
-  } as unknown as ObservedCluster;
+  } as unknown as Observation;
 }
 
 const run = (command: string, outcome: string, version = '33.10') => ({
@@ -161,16 +162,25 @@ test.each<[what: string, servers: string, desired: string, Situation, decision: 
     'start',
   ],
 ])('%s: from %s to %s', (_what, servers, desired, situation, expected) => {
-  const decision = decideRollback(clusterOf(servers, situation), { ...situation, version: release(desired) });
-  expect(decision.next === 'refuse' ? decision.problem.code : decision.next).toBe(expected);
+  const request = { ...situation, version: release(desired), now: new Date() };
+  const cluster = clusterOf(servers, situation);
+  const decided = () => decideRollback(cluster, request);
+  if (/^[A-Z_]+$/.test(expected)) expect(decided).toThrow(expect.objectContaining({ code: expected }));
+  else {
+    const { next = 'revert the inventory', record: own } = decided() ?? {};
+    expect(next === 'restore' && own !== cluster.identity.shared.operation.rollback ? 'begin' : next).toBe(
+      expected,
+    );
+  }
 });
 
 test('a second snapshot for the same version keeps the version to return to', () => {
   const decision = decideRollback(clusterOf('33.10', restored), {
     version: release('33.10'),
     snapshot: 'other',
+    now: new Date(),
   });
-  expect(decision).toEqual({ next: 'begin', from: 'v1.34.1+k3s1' });
+  expect(decision).toMatchObject({ next: 'restore', record: { phase: 'begun', from: 'v1.34.1+k3s1' } });
 });
 
 test('the plan names the age, the nodes and the rotations since the snapshot', () => {

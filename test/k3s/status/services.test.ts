@@ -119,7 +119,7 @@ describe('below the nodes', () => {
 
 describe('the verdict', () => {
   const balancer = { kind: 'Service', namespace: 'shop', name: 'web', urls: [], addresses: [] } as const;
-  const lostVolumes = [{ claim: 'shop/data', path: '/srv/data', host: 'server-1' }];
+  const lostVolumes = [{ name: 'pvc-1', claim: 'shop/data', path: '/srv/data', host: 'server-1' }];
   const vipOn = (heldBy?: string[]) => ({
     api: { url: undefined, virtual: [{ address: '10.0.0.10', heldBy }], servers: [] },
   });

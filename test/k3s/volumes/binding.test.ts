@@ -107,7 +107,7 @@ describe('the next request', () => {
 });
 
 describe('a restored volume of a1', () => {
-  const volume = volumeOn('a1', 'db');
+  const volume = { ...volumeOn('a1', 'db'), createdAtMs: 0 };
   const holder = (host: string, has: boolean | undefined): Holder => {
     const name = host.replace('host', 'a');
     const marks = {
@@ -118,7 +118,8 @@ describe('a restored volume of a1', () => {
     return {
       host,
       node: agentNode(name, { marks }),
-      paths: has === undefined ? undefined : has ? [volume.path] : [],
+      found: has === undefined ? undefined : new Map(has ? [[volume.path, { inode: '1', bornS: 1 }]] : []),
+      spares: [],
     };
   };
 
@@ -134,5 +135,15 @@ describe('a restored volume of a1', () => {
     expect(misplacedVolumes([volume], holders).map(({ manifest }) => selectedNodeOf(manifest))).toEqual(
       expected,
     );
+  });
+
+  test('gets the directory of its claim that was made again, but only after a restore', () => {
+    const path = '/storage/pvc-later_shop_db';
+    const spare = { host: 'host2', path, isEmpty: false, usedBytes: 1, writtenAtMs: 5000, bornAtMs: 4000 };
+    const holders = [holder('host1', false), { ...holder('host2', false), spares: [spare] }];
+    expect(misplacedVolumes([volume], holders)).toEqual([]);
+    expect(misplacedVolumes([volume], holders, 9000)).toMatchObject([
+      { host: 'host2', manifest: { spec: { local: { path } } } },
+    ]);
   });
 });

@@ -29,7 +29,7 @@ test.each([
   const node = k3sNode((await nodesOf({ agents: ['a1'] }))('a1'));
   expect(assessed(lostVolumes(node, [directory, '/srv/pvc-2']), { lists, used })).toEqual([
     `removes: delete the data of the claim shop/data-db-0${sizes}`,
-    'removes: delete the data of the volume /srv/pvc-2',
+    'removes: delete the data of /srv/pvc-2 (no volume owns it, so it may be the only copy of its data)',
   ]);
 });
 

@@ -2,8 +2,7 @@ import { expect, test } from 'vitest';
 import { unreportedNode } from '../../../src/k3s/facts/nodes.ts';
 import { k3sVolumesStep } from '../../../src/k3s/volumes/check-step.ts';
 import { pinnedVolumes } from '../../../src/k3s/volumes/facts/pinned-volumes.ts';
-import { existingPathFacts, expectedVolumes, lostAmong } from '../../../src/k3s/volumes/lost-volumes.ts';
-import { runIn } from '../../ansible/steps/here.ts';
+import { expectedVolumes } from '../../../src/k3s/volumes/lost-volumes.ts';
 import { readFrom } from '../../kubernetes/api-with.ts';
 import { decided, nodesOf } from '../rules/inventory-of.ts';
 
@@ -15,13 +14,12 @@ const on = (...values: string[]) => ({
   },
 });
 const path = '/no such/directory';
-const lost = { claim: 'shop/data', path, host: 'host-1' };
+const onHost = { claim: 'shop/data', path, host: 'host-1' };
 const provisioned = { annotations: { 'pv.kubernetes.io/provisioned-by': 'rancher.io/local-path' } };
 
 test.each<[string, object, object[], object?, string?]>([
-  ['has its directory', { local: { path: import.meta.dirname } }, []],
-  ['has none', {}, [lost]],
-  ['was provisioned as a host path', { local: undefined, hostPath: { path } }, [lost], provisioned],
+  ['is on one node', {}, [onHost]],
+  ['was provisioned as a host path', { local: undefined, hostPath: { path } }, [onHost], provisioned],
   [
     'gets its host path at the first use',
     { local: undefined, hostPath: { path, type: 'DirectoryOrCreate' } },
@@ -42,10 +40,7 @@ test.each<[string, object, object[], object?, string?]>([
   const served = { '/api/v1/persistentvolumes': [{ metadata, spec, status: { phase } }] };
   const volumes = (await readFrom(served, pinnedVolumes)) ?? [];
   const expected = expectedVolumes(volumes, ['n1', 'other'].map(unreportedNode), new Map([['host-1', 'n1']]));
-  const existing = [...existingPathFacts(expected)].map(
-    ([host, fact]) => [host, fact.parse(runIn('dash', fact.sh))] as const,
-  );
-  expect(lostAmong(expected, new Map(existing))).toEqual(result);
+  expect(expected).toEqual(result);
 });
 
 test.each([

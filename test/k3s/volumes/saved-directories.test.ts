@@ -9,7 +9,7 @@ import {
 } from '../../../src/k3s/volumes/facts/saved-directories.ts';
 import {
   type FoundDirectory,
-  hasBegunAnew,
+  lossOf,
   type SavedDirectory,
   TimeSample,
 } from '../../../src/k3s/volumes/rules/saved-directory.ts';
@@ -57,7 +57,7 @@ describe.concurrent('after its backup, a volume', () => {
       .poll(() => Date.now() / 1000, { timeout: 5000 })
       .toBeGreaterThan(Math.max(...before.writtenAtS) + 1.1);
     execFileSync('sh', ['-c', script], { cwd });
-    expect(hasBegunAnew(before, look(path, before), before.bornS)).toBe(expected);
+    expect(lossOf(look(path, before), before, before.bornS) === 'begun anew').toBe(expected);
   });
 });
 
@@ -69,7 +69,9 @@ test.each<[string, Partial<FoundDirectory>, number, boolean]>([
   ['another one whose birth is unknown', { inode: '8', bornS: 0 }, 900, true],
 ])('%s has begun anew: %j, %d: %s', (_name, found, createdS, expected) => {
   const before = { inode: '7', bornS: 1000, origin: '', writtenAtS: [1500] };
-  expect(hasBegunAnew(before, { ...before, hasOldTimes: false, ...found }, createdS)).toBe(expected);
+  expect(
+    lossOf({ ...before, hasOldTimes: false, isEmpty: false, ...found }, before, createdS) === 'begun anew',
+  ).toBe(expected);
 });
 
 test('the sample of times is small, has the newest, and survives a copy', () => {

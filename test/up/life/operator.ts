@@ -36,6 +36,8 @@ export class Operator {
   version = testedReleases.first;
   readonly #savedByNewer = new Set<string>();
   #hasRollbackFailed = false;
+  /** The snapshots of the restores that have failed since the last successful one. */
+  readonly #unfinished = new Set<string>();
   #known: ReadonlyMap<string, string> = new Map();
 
   constructor(
@@ -174,13 +176,13 @@ export class Operator {
     const { ledger } = this;
     const [, snapshot] = /^snapshot restore (\S+)/.exec(command) ?? [];
     if (snapshot === '--back') ledger.wentBack(ledger.beforeRestore, code === 0);
-    else if (snapshot !== undefined)
-      ledger.wentBack(
-        ledger.contentOf((name) => name === snapshot),
-        code === 0,
-      );
-    // A rollback that is run again keeps the writes since its restore.
-    else if (command === 'rollback') {
+    // A restore or a rollback that is run again keeps the writes since k3s has started.
+    else if (snapshot !== undefined) {
+      const content = ledger.contentOf((name) => name === snapshot);
+      ledger.wentBack(content, code === 0 && !this.#unfinished.has(snapshot));
+      if (code === 0) this.#unfinished.clear();
+      else this.#unfinished.add(snapshot);
+    } else if (command === 'rollback') {
       const before = ledger.contentOf((name) => name.startsWith('fleet-before-'));
       ledger.wentBack(before, code === 0 && !this.#hasRollbackFailed);
       this.#hasRollbackFailed = code !== 0;

@@ -97,7 +97,7 @@ function afterSource(plan: RestorePlan): Record<string, Names> {
     rewrite_kubeconfigs: onlyIf(source.data !== 'earlier' && source.data !== 'awaited', servers),
     finish: finishing,
     pin_names: onlyIf(isOnEmpty === true, finishing),
-    check_volumes: onlyIf(!awaitsWorkloads, finishing),
+    check_volumes: onlyIf(!awaitsWorkloads && !plan.fillsVolumes, finishing),
     await_workloads: onlyIf(awaitsWorkloads, servers),
   };
 }

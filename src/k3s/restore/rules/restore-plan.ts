@@ -65,6 +65,8 @@ export interface RestoreRequest {
   readonly undo?:
     | { readonly server: string; readonly name: string; readonly isRequired: boolean }
     | undefined;
+  /** Later stages bring back the volumes, so their loss is not reported. */
+  readonly fillsVolumes?: boolean;
   /** The prefix of a snapshot of the result. */
   readonly snapshotAfterwards?: string;
   /** Of an unfinished rotation, for all servers. */
@@ -96,7 +98,7 @@ export function decisionIn({ source }: RestoreRequest): RecoveryDecision | undef
 
 /** Whether a snapshot goes to empty machines. It leaves no other server, because k3s resets etcd to one member. */
 export function replacesServers({ isOnEmpty, source }: RestoreRequest): boolean {
-  return isOnEmpty === true && source.data === 'snapshot';
+  return isOnEmpty === true && (source.data === 'snapshot' || source.data === 'restored');
 }
 
 /** The servers that get the data of the source by joining it. */

@@ -33,10 +33,10 @@ const oldTimesProgram = `BEGIN { count = split(ENVIRON["times"], list, " "); for
 $1 in saved || (count > 0 && $1 > list[count] + 0 && $1 < born) || ($1 == "parent" && $2 == device && $3 < born) { found = 1; exit }
 END { print found + 0 }`;
 
-/** By path, of the directories that exist. */
+/** By path, of the directories that exist. One that cannot be read is not empty. */
 export function foundDirectories(
   dataFolder: string,
-  volumes: readonly { readonly path: string; readonly saved: SavedDirectory | undefined }[],
+  volumes: readonly { readonly path: string; readonly saved?: SavedDirectory | undefined }[],
 ): Fact<ReadonlyMap<string, FoundDirectory>> {
   const looks = volumes.map(
     ({ path, saved }, index) =>
@@ -45,25 +45,25 @@ export function foundDirectories(
   return {
     key: `k3s:found-directories:${JSON.stringify(volumes)}`,
     sh: sh`look() {
-  found=$(stat -c '%i %d %W' "$2/" 2> /dev/null) || return 0
+  found=$(stat -L -c '%i %d %W' "$2" 2> /dev/null) || return 0
   inode=\${found%% *}; born=\${found##* }; device=\${found#* }; old=0
   case $born in '' | 0 | *[!0-9]*) born=0; id="inode $inode" ;; *) id="born $born" ;; esac
   [ -z "$3" ] || [ "$3" = "$id" ] || old=$({
     stat -c 'parent %d %Y' "$2/.."; PATH=${`${dataFolder}/data/current/bin`}:$PATH find "$2/" -printf '%Ts\\n'
   } 2> /dev/null | times=$4 awk -v born="$born" -v device="\${device% *}" ${oldTimesProgram})
-  echo "directory $1 $inode $born $old"
+  echo "directory $1 $inode $born $old $(find -H "$2" ! -type d 2>&1 | head -n 1 | wc -l)"
 }
 ${lines(...looks)}`,
     parse: ({ stdout }) =>
       new Map(
         linesOf(stdout, 'directory').map((line) => {
-          const [index, inode = '', bornS, old] = line.split(' ');
+          const [index, inode = '', bornS, old, files] = line.split(/ +/);
           return [
             volumes[Number(index)]?.path ?? '',
-            { inode, bornS: Number(bornS), hasOldTimes: old === '1' },
+            { inode, bornS: Number(bornS), hasOldTimes: old === '1', isEmpty: files === '0' },
           ];
         }),
       ),
-    volatile: true,
+    volatile: 'cluster',
   };
 }

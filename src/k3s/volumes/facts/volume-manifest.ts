@@ -7,6 +7,8 @@ import { type NodeSelectorTerm, selectsNode } from '../../rules/selectors.ts';
  * Source: `provisionFor` in provisioner.go of rancher/local-path-provisioner.
  */
 
+const provisioner = 'rancher.io/local-path';
+const provisionerAnnotation = 'pv.kubernetes.io/provisioned-by';
 const nodeAnnotation = 'local.path.provisioner/selected-node';
 
 /** The reclaim policy of a PersistentVolume that fleet has set to `Retain`, in the same request, in order to delete it. */
@@ -45,9 +47,7 @@ export function labelled({ name, marks }: K3sNode): LabelledNode {
 
 export function isMadeByProvisioner(object: VolumeObject): boolean {
   const { annotations = {} } = object.metadata;
-  const isOwn =
-    annotations['pv.kubernetes.io/provisioned-by'] === 'rancher.io/local-path' ||
-    nodeAnnotation in annotations;
+  const isOwn = annotations[provisionerAnnotation] === provisioner || nodeAnnotation in annotations;
   return isOwn && affinityOf(object) !== undefined;
 }
 
@@ -61,6 +61,58 @@ export function manifestOf({ metadata, spec = {} }: VolumeObject): VolumeManifes
     metadata: { name, labels, annotations, finalizers, ownerReferences },
     spec: { ...spec, persistentVolumeReclaimPolicy: policy },
   };
+}
+
+export type ClaimObject = ApiObject<
+  {
+    readonly volumeName?: string;
+    readonly storageClassName?: string;
+    readonly accessModes?: readonly string[];
+    readonly resources?: { readonly requests?: StringMap };
+  },
+  { readonly phase?: string }
+>;
+
+export type StorageClassObject = ApiObject & {
+  readonly provisioner?: string;
+  readonly reclaimPolicy?: string;
+};
+
+/** What the provisioner would create for a claim, without a path and a node. `undefined` for a claim of another storage. */
+export function blankManifest(
+  { metadata, spec = {} }: ClaimObject,
+  ownClass: StorageClassObject | undefined,
+): VolumeManifest | undefined {
+  const { volumeName, storageClassName, accessModes, resources } = spec;
+  if (ownClass === undefined ? storageClassName !== 'local-path' : ownClass.provisioner !== provisioner)
+    return undefined;
+  const { namespace, name, uid, annotations } = metadata;
+  const type = annotations?.volumeType ?? ownClass?.metadata.annotations?.defaultVolumeType ?? 'hostPath';
+  const matchExpressions = [{ key: 'kubernetes.io/hostname', operator: 'In', values: [''] }];
+  const own = {
+    accessModes,
+    storageClassName,
+    capacity: { storage: resources?.requests?.storage ?? '' },
+    claimRef: { apiVersion: 'v1', kind: 'PersistentVolumeClaim', namespace, name, uid },
+    persistentVolumeReclaimPolicy: ownClass?.reclaimPolicy ?? 'Delete',
+    nodeAffinity: { required: { nodeSelectorTerms: [{ matchExpressions }] } },
+    ...(type.toLowerCase() === 'local' ? { local: {} } : { hostPath: { type: 'DirectoryOrCreate' } }),
+  };
+  return {
+    apiVersion: 'v1',
+    kind: 'PersistentVolume',
+    metadata: { name: volumeName ?? `pvc-${uid}`, annotations: { [provisionerAnnotation]: provisioner } },
+    spec: own,
+  };
+}
+
+export function pathOf({ spec }: Pick<VolumeObject, 'spec'>): string | undefined {
+  return (spec?.local ?? spec?.hostPath)?.path;
+}
+
+export function withPath(manifest: VolumeManifest, path: string): VolumeManifest {
+  const kind = manifest.spec.local === undefined ? 'hostPath' : 'local';
+  return { ...manifest, spec: { ...manifest.spec, [kind]: { ...manifest.spec[kind], path } } };
 }
 
 export function termsOf({ spec }: Pick<VolumeObject, 'spec'>): readonly NodeSelectorTerm[] {

@@ -9,13 +9,19 @@ export interface Part {
   readonly sizeBytes: number;
 }
 
+export interface Content {
+  readonly isGnu: boolean;
+  readonly archive: Part;
+  readonly secondPass?: { readonly keep: Part; readonly changes: Part } | undefined;
+}
+
 export interface RefilledVolume extends MovedVolume {
   /** Absent if the node has the directory already, and the volume is only bound to it. */
-  readonly content?: {
-    readonly isGnu: boolean;
-    readonly archive: Part;
-    readonly secondPass?: { readonly keep: Part; readonly changes: Part } | undefined;
-  };
+  readonly content?: Content | 'nothing';
+  /** The PersistentVolume to create, as JSON text, if its claim has none. */
+  readonly blank?: string | undefined;
+  /** Where it has been until now, if it gets another directory. */
+  readonly former?: { readonly host: string; readonly path: string } | undefined;
   /** The user has named its claim. */
   readonly mayHaveData: boolean;
 }

@@ -22,6 +22,8 @@ export type Directory = Pick<SavedDirectory, 'inode' | 'bornS'>;
 export interface FoundDirectory extends Directory {
   /** It has a time of `writtenAtS`, or a later one from before its birth. Only looked for in another directory than the saved one. */
   readonly hasOldTimes: boolean;
+  /** It has only directories, as the kubelet makes them. */
+  readonly isEmpty: boolean;
 }
 
 /** Some file systems number their inodes anew at each mount. */
@@ -29,8 +31,23 @@ export function idOf({ inode, bornS }: Directory): string {
   return bornS > 0 ? `born ${bornS}` : `inode ${inode}`;
 }
 
-/** @param volumeCreatedS of the PersistentVolume, which a move creates again after it has verified its copy */
-export function hasBegunAnew(saved: SavedDirectory, found: FoundDirectory, volumeCreatedS: number): boolean {
+export type Loss = 'missing' | 'begun anew';
+
+/**
+ * The one answer to whether a volume has lost its data. An application may empty its own directory, which is no loss.
+ * @param saved absent before its first backup
+ * @param volumeCreatedS of the PersistentVolume, which a move creates again after it has verified its copy
+ */
+export function lossOf(
+  found: FoundDirectory | undefined,
+  saved?: SavedDirectory,
+  volumeCreatedS = 0,
+): Loss | undefined {
+  if (found === undefined) return 'missing';
+  return saved !== undefined && hasBegunAnew(saved, found, volumeCreatedS) ? 'begun anew' : undefined;
+}
+
+function hasBegunAnew(saved: SavedDirectory, found: FoundDirectory, volumeCreatedS: number): boolean {
   if (idOf(found) === idOf(saved)) return false;
   if (found.bornS === 0) return !found.hasOldTimes;
   // Such as an old copy beneath a mount point.

@@ -7,21 +7,25 @@ import { connectionsTo } from '../operation/connect.ts';
 import type { OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import { connectionError } from '../preflight/facts/sources.ts';
-import { goneMachineAnswers } from '../restore/error-codes.ts';
-import type { DataPlan, SilentPort } from '../restore/rules/recovery-decision.ts';
-import { placeOf } from '../restore/rules/recovery-decision.ts';
+import { goneMachineAnswers } from './error-codes.ts';
+import { machinesOf, type Observation } from './observation.ts';
+import type { GoneMachine, SilentPort } from './rules/recovery-decision.ts';
+import { placeOf } from './rules/recovery-decision.ts';
 
 /** Tells machines that are off from those that fleet only cannot log in to. */
 
 const etcdPeerPort = 2380;
 
-/** These come from an sshd. */
-const answeredLogin = /^(?:AUTH_FAILED|HOST_KEY_|BECOME_|SHELL_|LOGIN_HANGS|CHANNEL_REFUSED|ALGORITHMS_)/;
+interface Departed {
+  readonly gone: readonly GoneMachine[];
+  /** Of etcd members that have moved. */
+  readonly formerAddresses?: readonly string[];
+}
 
 /** @param held the addresses that the remaining nodes have */
-export function silentPorts(
+function silentPorts(
   loaded: LoadedCluster,
-  { gone, formerAddresses }: DataPlan,
+  { gone, formerAddresses = [] }: Departed,
   held: readonly string[],
 ): readonly SilentPort[] {
   const ofGone = gone.flatMap(({ host: machine, addresses }) => {
@@ -45,19 +49,17 @@ export function silentPorts(
 
 /**
  * Only at the addresses in the inventory, and not behind a jump host: others may mean another machine here.
- * @param failures why the logins have failed, by host
+ * @returns the ports that must be silent, for other witnesses
  * @throws FleetError HOST_ALIVE
  */
-export async function requireSilentFromHere(
+export async function requireOff(
   loaded: LoadedCluster,
-  ports: readonly SilentPort[],
-  failures: ReadonlyMap<string, FleetError | undefined>,
+  observation: Observation,
+  departed: Departed,
   context: OperationContext,
-): Promise<void> {
-  const witness = 'the control node';
-  for (const [machine, failure] of failures)
-    if (answeredLogin.test(failure?.code ?? ''))
-      throw new FleetError(goneMachineAnswers({ machine, witness, place: `its sshd (${failure?.code})` }));
+): Promise<readonly SilentPort[]> {
+  const ports = silentPorts(loaded, departed, heldAddresses(loaded, observation));
+  if (ports.length === 0) return [];
   const { hasJumpHost } = await connectionsTo(loaded, context);
   const answers = await Promise.all(
     ports.map(async (one) => {
@@ -74,5 +76,15 @@ export async function requireSilentFromHere(
   );
   const [open] = answers.flat();
   if (open !== undefined)
-    throw new FleetError(goneMachineAnswers({ ...open, witness, place: placeOf(open) }));
+    throw new FleetError(goneMachineAnswers({ ...open, witness: 'the control node', place: placeOf(open) }));
+  return ports;
+}
+
+/** Those of the machines that have k3s. */
+export function heldAddresses(loaded: LoadedCluster, observation: Observation): readonly string[] {
+  const installed = machinesOf(observation).flatMap(({ host, isInstalled }) => (isInstalled ? host : []));
+  return [
+    ...observation.servers.flatMap(({ etcd }) => etcd.addresses),
+    ...loaded.cluster().nodes.flatMap((host) => (installed.includes(host.name) ? addressOf(host) : [])),
+  ];
 }

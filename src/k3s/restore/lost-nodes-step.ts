@@ -1,15 +1,24 @@
 import { argumentsOf } from '../../ansible/steps/arguments.ts';
 import type { Action } from '../../engine/action.ts';
-import { ask } from '../../engine/fact.ts';
+import { type ApiFact, ask } from '../../engine/fact.ts';
 import { hostless } from '../../engine/phrase.ts';
 import { change, refuseWith, unchanged } from '../../engine/step.ts';
 import { k3sNodes } from '../facts/nodes.ts';
 import { inputOf } from '../inventory/operation-inputs.ts';
 import { k3sStep } from '../node-view/k3s-step.ts';
-import { deleteGoneNodes } from '../restore/restore-end.ts';
 import { noApiReady } from '../snapshots/error-codes.ts';
 import { endPod } from '../volumes/pod-waits.ts';
-import { placedPods } from './facts.ts';
+import { type ListedPod, listedPods } from '../workloads/facts/listed-pod.ts';
+import { deleteGoneNodes } from './restore-end.ts';
+
+/** The pods that have a node and a controller. */
+const placedPods: ApiFact<readonly ListedPod[]> = {
+  key: 'kubernetes:placed-pods',
+  read: async (api) =>
+    (await api.list(listedPods)).filter(({ node, owner }) => node !== '' && owner.kind !== ''),
+  unavailable: () => [],
+  volatile: true,
+};
 
 /** Runs on a server. Kubernetes deletes the pods of a deleted Node only after a minute, and until then they count as running. */
 export const k3sLostNodesStep = k3sStep({
@@ -26,9 +35,7 @@ export const k3sLostNodesStep = k3sStep({
     if ('unavailable' in listed) return refuseWith(noApiReady({ reason: listed.unavailable }));
     const lost = listed.nodes.map(({ name }) => name).filter((name) => inputOf(host, 'gone')?.includes(name));
     const nodes = listed.nodes.filter(({ name }) => !lost.includes(name));
-    const orphans = ('unavailable' in pods ? [] : pods).filter(
-      ({ node }) => !nodes.some(({ name }) => name === node),
-    );
+    const orphans = pods.filter(({ node }) => !nodes.some(({ name }) => name === node));
     const writes = orphans.map((pod) => endPod(pod, 'force'));
     const ending: Action = {
       kind: 'request',

@@ -1,26 +1,30 @@
+import { posix } from 'node:path';
 import { globMatcher } from '../../core/glob.ts';
 import { groupBy } from '../../core/grouping.ts';
 import { ifReadable } from '../../core/or-else.ts';
 import type { FactReader } from '../../engine/fact.ts';
 import { firstNodeOf } from '../inventory/cluster.ts';
 import { settingsOf } from '../inventory/settings.ts';
+import { storageDirectoryOf } from '../node/k3s-places.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import type { PinnedVolume } from './facts/pinned-volumes.ts';
 import { foundDirectories, type SavedDirectories } from './facts/saved-directories.ts';
+import { spareDirectories } from './facts/spare-directories.ts';
 import type { MovedVolume } from './rules/move.ts';
-import { type Directory, hasBegunAnew, type SavedDirectory } from './rules/saved-directory.ts';
+import { type FoundDirectory, type Loss, lossOf, type SavedDirectory } from './rules/saved-directory.ts';
+import type { Spare } from './spares.ts';
 
-/** Finds the volumes that have lost the content of their last backup, although they have a directory: for `status`, backups and moves. */
+/** Asks the nodes what they have of their volumes: for `status`, backups, restores and moves. */
 
 export interface HostedVolume extends MovedVolume {
   readonly host: string;
 }
 
 export interface JudgedVolume extends HostedVolume {
-  readonly directory: Directory;
+  readonly directory: FoundDirectory | undefined;
   /** Absent before its first backup. */
   readonly saved: SavedDirectory | undefined;
-  readonly hasBegunAnew: boolean;
+  readonly loss: Loss | undefined;
 }
 
 /** Whether `backup_exclude` has a claim. */
@@ -29,7 +33,12 @@ export function exclusionOf({ cluster }: LoadedCluster): (claim: string) => bool
   return (claim) => matchers.some((matches) => matches(claim));
 }
 
-/** Leaves out the volumes without a directory, and those of hosts that do not answer. */
+/** Where the provisioner makes new directories. */
+export function storageOf(loaded: LoadedCluster): string {
+  return storageDirectoryOf(nodeViewOf(loaded, firstNodeOf(loaded.cluster())));
+}
+
+/** Leaves out the volumes of hosts that do not answer. */
 export async function judgeDirectories(
   loaded: LoadedCluster,
   reader: FactReader,
@@ -44,14 +53,37 @@ export async function judgeDirectories(
     if (host === undefined || dataFolder === undefined) return [];
     const own = onHost.map(({ name, claim, path }) => ({ name, claim, path, saved: known.saved[name] }));
     const found = await reader.askAgain(host.name, foundDirectories(dataFolder, own));
-    return own.flatMap((volume): JudgedVolume | [] => {
+    return (found === undefined ? [] : own).map((volume): JudgedVolume => {
       const { name, claim, path, saved } = volume;
       const directory = found?.get(path);
-      if (directory === undefined) return [];
       const createdS = Date.parse(known.pinned.find((one) => one.name === name)?.createdAt ?? '') / 1000 || 0;
-      const isNew = saved !== undefined && !isExcluded(claim) && hasBegunAnew(saved, directory, createdS);
-      return { ...volume, host: host.name, directory, hasBegunAnew: isNew };
+      const loss = lossOf(directory, isExcluded(claim) ? undefined : saved, createdS);
+      return { ...volume, host: host.name, directory, loss };
     });
   });
   return (await Promise.all(judged)).flat();
+}
+
+/**
+ * @param volumes all of the cluster. One without a host has no directory that it owns
+ * @param withinS for each host
+ */
+export async function findSpares(
+  loaded: LoadedCluster,
+  reader: FactReader,
+  hosts: readonly string[],
+  volumes: readonly { readonly path: string; readonly host?: string | undefined }[],
+  withinS: number,
+): Promise<readonly Spare[]> {
+  const parents = [...new Set([storageOf(loaded), ...volumes.map(({ path }) => posix.dirname(path))])];
+  const found = hosts.map(async (host) => {
+    const owned = volumes.flatMap((one) => (one.host === host ? one.path : []));
+    // A StorageClass may have another pattern for its paths.
+    const paths = volumes.flatMap((one) =>
+      one.host === host || /\/pvc-[^/]*$/.test(one.path) ? [] : one.path,
+    );
+    const spares = await reader.askAgain(host, spareDirectories({ parents, owned, paths, withinS }));
+    return (spares ?? []).map((one) => ({ ...one, host }));
+  });
+  return (await Promise.all(found)).flat();
 }
