@@ -61,7 +61,10 @@ export const features: Readonly<Record<string, Feature>> = {
     ],
   },
   volumes: { pages: ['volumes'], tests: [...inUp('volumes', 'volume-move'), ...inK3s('volumes')] },
-  backups: { pages: ['backups'], tests: [...inUp('backups', 'backup-faults'), ...inK3s('backups')] },
+  backups: {
+    pages: ['backups'],
+    tests: [...inUp('backups', 'backup-faults', 'restore-faults', 'life/volume-lives'), ...inK3s('backups')],
+  },
   changes: {
     pages: ['cluster-changes'],
     tests: [...inUp('config-change', 'takes-effect', 'starts'), ...inK3s('planner', 'rollout')],
