@@ -92,7 +92,7 @@ esac
 mount=$(field mount)
 # As isBeneathRecordedMount in fleet. The directory is entered first, because that triggers an automount.
 if has_database "$data"; then
-  place=$(cd -P "$data/server/db" 2> /dev/null && { cd -P etcd 2> /dev/null; pwd; })/
+  place=$(cd -P "$data/server/db" 2> /dev/null && { cd -P etcd 2> /dev/null || :; pwd; })/
   case $place in "${mount:-/}"/*) ;; *) exit 0 ;; esac
   mount_points | { while IFS= read -r point; do
     case $point/ in "$mount"/*) case $place in "$point"/*) exit 0 ;; esac ;; esac
