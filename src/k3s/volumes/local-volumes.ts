@@ -27,9 +27,11 @@ export function localVolumeText(
   usedBytes?: number,
 ): string {
   const volume = volumes?.find((one) => ownsDirectory(one, directory));
-  if (volume === undefined && (volumes !== undefined || claimOfDirectory(directory) === ''))
-    return `${directory} (${usedBytes === undefined ? '' : `${formatBytes(usedBytes)} used: `}${originOfSpare(directory, volumes ?? [])})`;
   const claim = volume?.claim || claimOfDirectory(directory);
+  if (volume === undefined && (volumes !== undefined || claim === '')) {
+    const used = usedBytes === undefined ? '' : `${formatBytes(usedBytes)} used: `;
+    return `${claim && `the claim ${claim} in `}${directory} (${used}${originOfSpare(directory, volumes ?? [])})`;
+  }
   return sizedClaimText({ name: directory, claim, capacity: volume?.capacity, usedBytes });
 }
 

@@ -50,10 +50,6 @@ describe('the backup of a cluster', () => {
     expect(stdout.split('\n').at(-2)).toMatch(/backups\/shop\/\d{4}-\d\d-\d\dT\d{6}Z$/);
     const id = await clusterId(lab);
     await Promise.all(['server-1', 'agent-1'].map((name) => reinstall(lab.nodes, name)));
-    for (const command of ['status', 'plan'])
-      expect(await screenOf(lab, command, 1)).toMatch(
-        /CONTEXT_TAKEN.*fleet backup restore DIR, and not fleet up/s,
-      );
     expect(await screenOf(lab, `backup restore ${keys.to} --identity ${keys.key} --check`, 2)).toMatch(
       /! reset the cluster to the backup of .*join agent-1/is,
     );
@@ -278,6 +274,17 @@ test(
     expect(Object.keys(await clusterNodes(lab.cli, 'shop'))).toEqual(['server-1']);
   },
 );
+
+test('status and plan name the restore for a new machine in place of the only node', variant, async () => {
+  await using lab = await startLab({ servers: ['server-1', 'nas'], agents: 1 });
+  await useMachines(lab.nodes, vars, 'server-1');
+  await lab.cli.up();
+  await useMachines(lab.nodes, vars, 'nas');
+  for (const command of ['status', 'plan'])
+    expect(await screenOf(lab, command, 1)).toMatch(
+      /CONTEXT_TAKEN.*fleet backup restore DIR, and not fleet up/s,
+    );
+});
 
 describe('the backup of a cluster with an external database', variant, () => {
   let lab: Lab;

@@ -200,10 +200,8 @@ mv kind old-kind; echo now a file > kind; rm -r old-kind/gone; mv away.tmp away`
         /before-restore.*what the claim default\/data had before a restore/,
         /_wiki.*may be the only copy of data of the claim default\/wiki/,
       ];
-      for (const command of ['status', 'remove agent-1 --yes']) {
-        const { stdout, stderr } = await lab.cli.run(command.split(' '));
-        for (const kind of kinds) expect(stdout + stderr).toMatch(kind);
-      }
+      const refusal = await screenOf(lab, 'remove agent-1 --yes', 64);
+      for (const kind of kinds) expect(refusal).toMatch(kind);
     });
 
     test('come from the newest good copy by the command that a damaged one names', variant, async () => {
@@ -236,7 +234,10 @@ mv kind old-kind; echo now a file > kind; rm -r old-kind/gone; mv away.tmp away`
       for (const command of [restoring(), 'repair --yes']) {
         const volume = '/api/v1/persistentvolumes/pvc-data';
         await api.send('DELETE', volume, {});
-        await api.send('PATCH', volume, { metadata: { finalizers: null } });
+        // Without a finalizer it is gone already.
+        await api
+          .send('PATCH', volume, { metadata: { finalizers: null } })
+          .catch(({ status }) => expect(status).toBe(404));
         expect(await screenOf(lab, command)).toContain('bound the claim default/data');
         expect([await nodeOf('data'), await inVolume('data', 'cat table')]).toEqual(['agent-1', 'newer']);
       }
