@@ -39,7 +39,7 @@ function balancedServers(dataFolder: string): Fact<readonly string[]> {
 const answersWithinMs = 4000;
 
 /** The checksum of the CA that k3s gives anybody who asks; `undefined` without an answer. */
-async function authorityAt(socket: Duplex, url: string): Promise<string | undefined> {
+export async function authorityAt(socket: Duplex, url: string): Promise<string | undefined> {
   const signal = AbortSignal.timeout(scaled(answersWithinMs));
   const createConnection = (): Duplex => connectTls({ socket, rejectUnauthorized: false });
   try {
