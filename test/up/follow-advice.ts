@@ -62,6 +62,8 @@ export async function follow(lab: Lab, advice: string, name = ''): Promise<void>
   for (const [, host = '', written = ''] of advice.matchAll(
     /(?:\b[Oo]n (\S+|a server|another server) run )?`([^`]+)`/g,
   )) {
+    // An alternative for clusters with a backup.
+    if (written.endsWith(' DIR')) continue;
     const command = written.replace(/\b(?:NAME|NODE)\b/, name);
     const [program, ...args] = command.split(' ');
     if (program !== 'fleet') await on(lab, host.endsWith(' server') ? 'server-1' : host, command);

@@ -71,7 +71,7 @@ describe('three servers and an agent', () => {
     for (const server of machines.servers) expect(await machines.objectsOn(server)).toEqual(before);
   });
 
-  test('a restore that was killed after the servers had joined is done anew', async () => {
+  test('a restore that was killed after the servers had joined is finished by up', async () => {
     await killAfter(['snapshot', 'restore', saved.a ?? '', ...confirmed], 'agent-1', 'Keep the node name');
     operator.ledger.wentBack(
       operator.ledger.contentOf((name) => name === saved.a),
