@@ -121,7 +121,10 @@ export async function observeServices(
   const nodeNames = new Map(known.statuses.map(({ host, node }) => [host, node]));
   const expected = expectedVolumes(volumes, known.nodes, nodeNames);
   const hosted = expected.flatMap(({ host, ...volume }) => (host === undefined ? [] : { ...volume, host }));
-  const owned = volumes.flatMap(({ dataPath }) => dataPath ?? []);
+  // Any host may own the directory of a volume whose host is unknown.
+  const owned = volumes.flatMap(({ name, dataPath }) =>
+    hosted.some((one) => one.name === name) ? [] : (dataPath ?? []),
+  );
   const parents = provisionedAmong(volumes).map(({ path }) => ({ path }));
   const hosts = known.statuses.flatMap(({ host, error }) => (error === undefined ? host : []));
   const [judged, spares] = await Promise.all([

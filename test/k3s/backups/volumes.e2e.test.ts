@@ -286,6 +286,11 @@ mv kind old-kind; echo now a file > kind; rm -r old-kind/gone; mv away.tmp away`
       }
       await provision('data');
       await save();
+      await on(lab, 'agent-2', `mkdir -p ${directoryOf('data')}; echo other > ${directoryOf('data')}/table`);
+      const { stdout } = await lab.cli.run(['status']);
+      expect(stdout).toContain(`agent-2: ${directoryOf('data')} (`);
+      expect(stdout).not.toContain(`agent-1: ${directoryOf('data')}`);
+      await on(lab, 'agent-2', `rm -r ${directoryOf('data')}`);
       const beginAnew = (disk: string) =>
         on(
           lab,
