@@ -27,12 +27,8 @@ export function machineStages(
   const [newest] = wish.backups;
   const machines = machinesOf(observation);
   const isRestored = resets || identity.shared.generation !== newest.cluster.generation;
-  // The server that gets the snapshot, as `targetFor` chooses it.
-  const target = resets
-    ? (servers.find(({ host }) => host === identity.shared.operation.restore?.on) ??
-      servers.find(({ isInstalled }) => isInstalled) ??
-      servers[0])
-    : undefined;
+  // It gets the snapshot, and is the first working server afterwards.
+  const target = resets ? (servers.find(({ isInstalled }) => isInstalled) ?? servers[0]) : undefined;
   const hasNode = (node: string): boolean => nodes?.some(({ name }) => name === node) ?? true;
   const empty = machines.filter((one) => one !== target && !(one.hasJoined && hasNode(one.node)));
   // `up` deletes the Node whose name an empty machine has, but not while a snapshot shows it as Ready.

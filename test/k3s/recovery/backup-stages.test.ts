@@ -2,6 +2,9 @@ import { describe, expect, test } from 'vitest';
 import { placed } from '../../../src/k3s/backup-restore/refills.ts';
 import { decide } from '../../../src/k3s/recovery/decide.ts';
 import { stagesOf, type Way } from '../../../src/k3s/recovery/stages.ts';
+import { backupOn } from '../backups/backups.ts';
+import { restoreOnS1 } from '../rules/identities-of.ts';
+import { observedOf, ready, stopped } from './observed-of.ts';
 import { type Request, World } from './world.ts';
 
 const saved = (isFormat1 = false) =>
@@ -164,4 +167,15 @@ test('a volume that no node can take is left alone, and the others get the nodes
     'delete node a1, fill shop/db on a2 (lost)',
     ['mail/queue'],
   ]);
+});
+
+test('the plan for a restore that has started on the second server names the server that the decision afterwards names', () => {
+  const wish = {
+    ...new World().save().wish({}),
+    backups: [backupOn(1, { volumes: [], nodes: [] })] as const,
+  };
+  const restore = { ...restoreOnS1, on: 's2', phase: 'started' } as const;
+  const before = decide(observedOf([stopped, ready], { restore }), wish);
+  const after = decide(observedOf([ready, ready]), { ...wish, followsReset: true });
+  expect([shown(before), shown(after)]).toEqual(['reset, join s1', 'join s1']);
 });
