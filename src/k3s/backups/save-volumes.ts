@@ -4,13 +4,11 @@ import { formatDuration } from '../../core/duration-text.ts';
 import { FleetError, usageError } from '../../core/errors.ts';
 import { groupBy } from '../../core/grouping.ts';
 import { formatBytes, nameList } from '../../core/wording.ts';
-import { firstNodeOf } from '../inventory/cluster.ts';
 import { addressOf } from '../inventory/server-addresses.ts';
 import { httpsUrl, listenPortOf } from '../network/api-address.ts';
 import { isLoopback } from '../network/rules/address-kinds.ts';
-import type { K3sNodeView } from '../node-view/node-view.ts';
 import { note, type OperationContext, warn } from '../operation/context.ts';
-import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
+import { type LoadedCluster, nodeViewOf, viewNamed } from '../operation/loaded-cluster.ts';
 import type { HostQueries } from '../operation/query-hosts.ts';
 import { type Machine, machinesOf } from '../restore/observation.ts';
 import { exclusionOf } from '../volumes/disks.ts';
@@ -228,10 +226,6 @@ export async function saveVolumes(
       ...survey.volumes.map(({ name }) => name),
     ]),
   };
-}
-
-function viewNamed(loaded: LoadedCluster, host: string): K3sNodeView {
-  return nodeViewOf(loaded, firstNodeOf(loaded.cluster())).peer(host);
 }
 
 function placesOf(loaded: LoadedCluster, { observation }: Survey): Pick<BackupIndex, 'nodes' | 'servers'> {

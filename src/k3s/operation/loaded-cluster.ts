@@ -15,6 +15,7 @@ import type { WaveSource } from '../../engine/waves.ts';
 import type { AskSecret } from '../../ssh/private-keys.ts';
 import type { Checkout } from '../checkout/checkout.ts';
 import type { Cluster } from '../inventory/cluster.ts';
+import { firstNodeOf } from '../inventory/cluster.ts';
 import { k3sNode } from '../node-view/node.ts';
 import type { K3sNodeView } from '../node-view/node-view.ts';
 import type { OperationContext } from './context.ts';
@@ -170,4 +171,8 @@ export function filesOfOptions({
 
 export function withConnection(options: InventoryOptions, more: ConnectionOptions): InventoryOptions {
   return { ...options, connection: { ...options.connection, ...more } };
+}
+
+export function viewNamed(loaded: LoadedCluster, host: string): K3sNodeView {
+  return nodeViewOf(loaded, loaded.fleet.hosts.get(host) ?? firstNodeOf(loaded.cluster()));
 }

@@ -28,17 +28,17 @@ import { machineStages } from './machine-stages.ts';
 import type { Reset, Way } from './stages.ts';
 import { type BackupWish, lossesOfReset, volumeStages } from './volume-stages.ts';
 
-export type Wish = {
-  readonly gone?: readonly string[] | undefined;
-} /** What `recover` would do if the unreachable servers stayed away. */ & (
+export type Wish = { readonly gone?: readonly string[] | undefined } & Command;
+
+type Command =
+  /** What `recover` would do if the unreachable servers stayed away. */
   | { readonly command: 'advice' }
   | ({ readonly command: 'recover' } & RecoverRequest)
   /** `finishes`: it names the snapshot of `startedRestore`. */
   | { readonly command: 'snapshot restore'; readonly finishes: boolean }
   | { readonly command: 'back' }
   | ({ readonly command: 'rollback' } & RollbackRequest)
-  | BackupWish
-);
+  | BackupWish;
 
 /**
  * The one decision of every way back: the least that gives the user what they wish, and loses no more than they have named. A pure function.

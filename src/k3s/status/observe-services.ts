@@ -11,13 +11,11 @@ import {
   installsCharts,
 } from '../health/facts/cluster-workloads.ts';
 import { type NotRunning, notRunningIn } from '../health/not-running.ts';
-import { firstNodeOf } from '../inventory/cluster.ts';
 import { type ManifestState, manifestStates } from '../manifests/facts/manifest-states.ts';
 import { firstServerOf } from '../node/cluster-nodes.ts';
 import { nodeToReturnTo } from '../node/second-node.ts';
-import type { K3sNodeView } from '../node-view/node-view.ts';
 import { k3sSetting } from '../node-view/written-settings.ts';
-import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
+import { type LoadedCluster, viewNamed } from '../operation/loaded-cluster.ts';
 import type { QueryResult } from '../operation/query-hosts.ts';
 import { findSpares, type HostedVolume, judgeDirectories } from '../volumes/disks.ts';
 import { type PinnedVolume, pinnedVolumes, provisionedAmong } from '../volumes/facts/pinned-volumes.ts';
@@ -152,10 +150,6 @@ export async function observeServices(
     },
     releasedPodWarnings,
   };
-}
-
-function viewNamed(loaded: LoadedCluster, host: string): K3sNodeView {
-  return nodeViewOf(loaded, loaded.fleet.hosts.get(host) ?? firstNodeOf(loaded.cluster()));
 }
 
 function readingOf<Value>(
