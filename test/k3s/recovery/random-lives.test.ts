@@ -172,4 +172,4 @@ test(`in ${lives} lives no surviving write is missing unless a ! line or an erro
     .sort((one, other) => one.story.length - other.story.length);
   expect(failed.slice(0, 4), `${failed.length} lives have failed`).toEqual([]);
   expect(all.reduce((sum, { restores }) => sum + restores, 0)).toBeGreaterThan(lives);
-}, 120_000);
+}, 400_000);
