@@ -27,6 +27,7 @@ export interface Metadata {
   readonly generation?: number;
   readonly creationTimestamp?: string;
   readonly deletionTimestamp?: string;
+  readonly deletionGracePeriodSeconds?: number;
   readonly labels?: StringMap;
   readonly annotations?: StringMap;
   readonly ownerReferences?: readonly OwnerReference[];
@@ -50,7 +51,7 @@ export interface Condition {
   readonly lastHeartbeatTime?: string;
 }
 
-interface Selection {
+export interface Selection {
   /** Default: all namespaces. */
   readonly namespace?: string | undefined;
   readonly name?: string | undefined;
@@ -73,6 +74,15 @@ export function withQuery(path: string, query: Readonly<Record<string, string | 
   const pairs = Object.entries(query).filter((pair): pair is [string, string] => pair[1] !== undefined);
   if (pairs.length === 0) return path;
   return `${path}${path.includes('?') ? '&' : '?'}${new URLSearchParams(pairs)}`;
+}
+
+/** All fields are empty for an object without one. */
+export type Owner = Pick<OwnerReference, 'kind' | 'name' | 'uid'>;
+
+export const noOwner: Owner = { kind: '', name: '', uid: '' };
+
+export function controllerOf({ ownerReferences }: Metadata): Owner {
+  return ownerReferences?.find(({ controller }) => controller === true) ?? noOwner;
 }
 
 export function conditionOf(

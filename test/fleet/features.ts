@@ -56,8 +56,8 @@ export const features: Readonly<Record<string, Feature>> = {
   'day-2': {
     pages: ['day-2', 'history'],
     tests: [
-      ...inUp('day2', 'topologies', 'agents-only', 'status-and-drift', 'health', 'lost-machines'),
-      ...inK3s('checkout', 'health', 'history', 'removal', 'status'),
+      ...inUp('day2', 'topologies', 'agents-only', 'status-and-drift', 'health', 'verdicts', 'lost-machines'),
+      ...inK3s('checkout', 'health', 'history', 'pods', 'removal', 'status'),
     ],
   },
   volumes: { pages: ['volumes'], tests: [...inUp('volumes', 'volume-move'), ...inK3s('volumes')] },

@@ -49,6 +49,7 @@ const folders = [
   'k3s/disk',
   'k3s/network',
   'k3s/node-view',
+  'k3s/pods',
   'k3s/volumes/facts',
   'k3s/drain/rules',
   'k3s/planner',

@@ -8,13 +8,15 @@ import { delaysPods, type ImageImport } from '../facts/image-import.ts';
 import { type K3sNodes, k3sNodes } from '../facts/nodes.ts';
 import { addonNamespace, packagedAddons } from '../health/facts/absent-addons.ts';
 import { clusterWorkloads, type WorkloadsReading } from '../health/facts/cluster-workloads.ts';
-import { isListed, type NotRunning, notRunningIn } from '../health/not-running.ts';
+import type { NotRunning } from '../health/finding.ts';
+import { atPresent, isListed, notRunningIn } from '../health/not-running.ts';
 import { companions } from '../host/companions.ts';
 import { inputOf } from '../inventory/operation-inputs.ts';
 import { importFacts, importsInCluster } from '../node/import-watch.ts';
 import { servesApi, usesCustomCni } from '../node/readiness.ts';
 import { k3sStep } from '../node-view/k3s-step.ts';
 import { k3sNode } from '../node-view/node.ts';
+import type { NodeStates } from '../pods/pod-verdict.ts';
 import { addonsNotRunning } from './error-codes.ts';
 
 const args = argumentsOf([], {
@@ -66,13 +68,15 @@ export const k3sAddonsStep = k3sStep<typeof args, Observed>({
     if ('unavailable' in workloads) return unchecked(workloads.unavailable);
     if ('unavailable' in nodes) return unchecked(nodes.unavailable);
     const unready = new Set(nodes.nodes.flatMap(({ name, ready }) => (ready ? [] : name)));
+    // A node may join during the wait.
+    const states = { get: (name: string) => ({ isReady: !unready.has(name) }) };
     const isImporting = [...(imports?.values() ?? [])].some(delaysPods);
-    const all = notRunningIn(workloads, unready).filter(isListed);
+    const all = atPresent(notRunningIn(workloads, states)).filter(isListed);
     const failed = all.filter((one) => !one.isStarting && !(isImporting && addonOf(one) !== undefined));
     const starting = all.filter((one) => !failed.includes(one));
     const waitsForNetwork = usesCustomCni(k3sNode(host));
     if (args.wait === true && !waitsForNetwork && addonsAmong(starting).length > 0)
-      return change(addonsText(addonsAmong(starting)), [addonsWait(host, unready)], {
+      return change(addonsText(addonsAmong(starting)), [addonsWait(host, states)], {
         changesNothing: true,
         imperative: true,
       });
@@ -123,7 +127,7 @@ function askImports(host: HostView): Queries<Pick<Observed, 'imports'>> {
 }
 
 /** Never fails: a later step reports the add-ons that are not running. */
-function addonsWait(host: HostView, unreadyNodes: ReadonlySet<string>): Wait {
+function addonsWait(host: HostView, nodes: NodeStates): Wait {
   const node = k3sNode(host);
   const seconds = node.settings.nodeReadyTimeoutS;
   const delay = importsInCluster(node);
@@ -136,7 +140,7 @@ function addonsWait(host: HostView, unreadyNodes: ReadonlySet<string>): Wait {
       if (isImporting) end = undefined;
       end ??= Date.now() + scaled(seconds * 1000);
       if ('unavailable' in now) return Date.now() > end || now.unavailable;
-      const addons = addonsAmong(notRunningIn(now, unreadyNodes));
+      const addons = addonsAmong(atPresent(notRunningIn(now, nodes)));
       return Date.now() > end || !addons.some((one) => isImporting || one.isStarting) || addonsText(addons);
     },
     // A backstop for the deadline in `holds`.

@@ -9,9 +9,11 @@ import {
   addonNamespace,
   enabledAddons,
 } from '../health/facts/absent-addons.ts';
-import { listWorkloadObjects } from '../health/facts/workload-objects.ts';
-import { type NotRunning, notRunningIn } from '../health/not-running.ts';
+import { eventsFor, listRunning } from '../health/facts/cluster-workloads.ts';
+import type { NotRunning } from '../health/finding.ts';
+import { atPresent, notRunningIn } from '../health/not-running.ts';
 import { dnsEndpoints } from '../network/probe/facts/excuses.ts';
+import { readyNodes } from '../pods/pod-verdict.ts';
 import { selects } from '../rules/selectors.ts';
 
 /** The CoreDNS that k3s deploys. `off`: the user has turned it off, or taken it out of its Service. `pending`: it should run, and does not. */
@@ -94,20 +96,21 @@ async function readState(api: Api, setup: AddonSetup, onHost: AskOnHost): Promis
   const because = coreDns && disconnection(coreDns, service);
   if (runs && because === undefined) return running;
   // The user's own CoreDNS may have any Service.
-  if (!(await enabledAddons(setup, onHost)).includes('coredns')) return runs ? running : dnsDisabled;
+  const isOverdue = (await enabledAddons(setup, onHost)).get('coredns');
+  if (isOverdue === undefined) return runs ? running : dnsDisabled;
   if (found instanceof ApiFailure) throw found;
   // Other pods may serve the Service instead.
   if (because !== undefined)
     return (await dnsEndpoints(api)).length > 0 ? running : { kind: 'off', because, hasFailed: true };
-  const objects = await listWorkloadObjects(api, addonNamespace);
+  const listed = await listRunning(api, addonNamespace);
   const workloads = {
-    nowS: api.nowS(),
-    objects,
-    absentAddons: await absentAddons(api, ['coredns'], objects),
+    ...listed,
+    events: await eventsFor(api, listed, addonNamespace),
+    absentAddons: await absentAddons(api, new Map([['coredns', isOverdue]]), listed.controllers),
   };
-  const own = notRunningIn(workloads, new Set()).find(isCoreDns);
-  const nodes = objects.flatMap(({ metadata, nodeName }) =>
-    metadata.name.startsWith('coredns-') ? nodeName : [],
+  const own = atPresent(notRunningIn(workloads, readyNodes)).find(isCoreDns);
+  const nodes = listed.pods.flatMap(({ name, node, isReady }) =>
+    name.startsWith('coredns-') && !isReady ? node : [],
   );
   return {
     kind: 'pending',

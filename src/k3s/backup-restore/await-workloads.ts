@@ -4,19 +4,20 @@ import { FleetError } from '../../core/errors.ts';
 import { PrintedMessages } from '../../core/repeated-messages.ts';
 import { oneLine } from '../../core/wording.ts';
 import { askApi } from '../backups/storage.ts';
-import { errorGraceS } from '../facts/pod-trouble.ts';
+import { atPresent, isRun } from '../health/not-running.ts';
 import { firstNodeOf } from '../inventory/cluster.ts';
 import { settingsOf } from '../inventory/settings.ts';
 import { note, type OperationContext } from '../operation/context.ts';
 import { type HostQueries, withHostQueries } from '../operation/query-hosts.ts';
+import { errorGraceS } from '../pods/pod-verdict.ts';
 import { stagesOf } from '../recovery/stages.ts';
 import { machinesOf, workingServer } from '../restore/observation.ts';
 import { restoredNotRunning } from '../status/error-codes.ts';
 import { healthOf } from '../status/health.ts';
 import { ClusterObserver, type ObservedCluster } from '../status/observe-cluster.ts';
 import { untilHealthy } from '../status/wait.ts';
-import { type ClaimPod, claimPods } from '../volumes/claim-pods.ts';
-import { provenAfterS } from '../workloads/workload-state.ts';
+import { claimPods } from '../volumes/claim-pods.ts';
+import { type Pod, provenAfterS } from '../workloads/workload-state.ts';
 import { limitedTo, type Restoring } from './runs.ts';
 
 /** The end of a restore, which needs no run and no lock. */
@@ -33,7 +34,7 @@ export interface Awaited {
 
 /** A Job may end instead. A pure function. */
 export function whyNotRunning(
-  all: readonly ClaimPod[],
+  all: readonly Pod[],
   { restored, missing, workloads }: Awaited,
 ): readonly string[] {
   const pods = all.filter(({ isTerminating }) => !isTerminating);
@@ -127,16 +128,19 @@ async function problemsOfCluster(
     ),
     query,
   );
-  // The restore has reported the volumes. A load balancer is no workload, and may need settings for the new machines.
+  // The restore has reported the volumes. A load balancer may need settings for the new machines, and Jobs and budgets tell of the
+  // time of the backup.
   const observe = async (timeoutMs?: number): Promise<ObservedCluster> => {
     const { services, ...rest } = await observer.observe(timeoutMs);
-    const pods =
-      services?.pods.filter(
-        ({ kind, namespace, name }) => !exempt.includes(`${kind} ${namespace}/${name}`),
-      ) ?? [];
+    const pods = atPresent(services?.pods ?? []).filter(
+      ({ kind, namespace, name }) =>
+        !isRun({ kind }) &&
+        kind !== 'PodDisruptionBudget' &&
+        !exempt.includes(`${kind} ${namespace}/${name}`),
+    );
     return {
       ...rest,
-      services: services && { ...services, pods, addresses: [], lostVolumes: [], begunAnew: [] },
+      services: services && { ...services, pods, gone: [], addresses: [], lostVolumes: [], begunAnew: [] },
     };
   };
   const observed = await untilHealthy({ observe }, { forMs, signal: context.signal }, (text) =>

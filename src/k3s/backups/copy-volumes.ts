@@ -5,6 +5,7 @@ import { retry } from '../../core/retry.ts';
 import { fileSystems } from '../../engine/hosts/file-systems.ts';
 import type { K3sNodeView } from '../node-view/node-view.ts';
 import type { HostQueries } from '../operation/query-hosts.ts';
+import type { ListedPod } from '../pods/listed-pod.ts';
 import type { JudgedVolume } from '../volumes/disks.ts';
 import type { ProvisionedVolume } from '../volumes/facts/pinned-volumes.ts';
 import { foundDirectories } from '../volumes/facts/saved-directories.ts';
@@ -14,7 +15,7 @@ import { idOf, type SavedDirectory, TimeSample } from '../volumes/rules/saved-di
 import { hasGnuTar } from '../volumes/stream.ts';
 import { copyMoment, type PartName } from './copy-moment.ts';
 import { noMoment, volumesNotSaved } from './error-codes.ts';
-import { installationOf, type ProbedPod } from './facts.ts';
+import { installationOf } from './facts.ts';
 import type { SavedVolume } from './format.ts';
 import type { NewFolder } from './new-folder.ts';
 
@@ -27,7 +28,7 @@ export interface Copying {
   readonly judged: readonly JudgedVolume[];
   readonly query: HostQueries;
   /** As they are now. */
-  readonly listPods: () => Promise<readonly ProbedPod[]>;
+  readonly listPods: () => Promise<readonly ListedPod[]>;
   readonly folder: NewFolder;
 }
 
@@ -44,7 +45,7 @@ const longestPauseS = 60;
 const attempts = 3;
 
 /** A thawed pod needs time to answer the probe that is under way. */
-export function pauseLimitS(pods: readonly Pick<ProbedPod, 'restartsAfterS'>[]): number {
+export function pauseLimitS(pods: readonly Pick<ListedPod, 'restartsAfterS'>[]): number {
   return Math.min(longestPauseS, ...pods.map(({ restartsAfterS: time }) => Math.min(time - 0.5, time * 0.8)));
 }
 
@@ -77,10 +78,10 @@ async function copyOnce(copying: Copying): Promise<Copied> {
   const isGnu = facts.of(tar) === true;
   const judged = volumes.map(({ name }) => copying.judged.find((one) => one.name === name));
   const samples = judged.map((one) => new TimeSample(one?.loss ? [] : one?.saved?.writtenAtS));
-  let pods: readonly ProbedPod[] = [];
+  let pods: readonly ListedPod[] = [];
   const pause = async (): Promise<Pause> => {
-    pods = (await copying.listPods()).filter(({ claims }) =>
-      volumes.some(({ claim }) => claims.includes(claim)),
+    pods = (await copying.listPods()).filter(({ writableClaims }) =>
+      volumes.some(({ claim }) => writableClaims.includes(claim)),
     );
     const [fileSystem] = facts.of(disk) ?? [];
     return {
@@ -104,7 +105,7 @@ async function copyOnce(copying: Copying): Promise<Copied> {
     const limitS = pauseLimitS(pods);
     const probed = pods.find((pod) => limitS < longestPauseS && pauseLimitS([pod]) === limitS);
     throw new FleetError({
-      ...noMoment({ ...copied, volumes, limitS, probed: probed?.name }),
+      ...noMoment({ ...copied, volumes, limitS, probed: probed && nameOf(probed) }),
       host: node.host,
     });
   }
@@ -122,10 +123,7 @@ async function copyOnce(copying: Copying): Promise<Copied> {
       isGnu,
       ...(copied.volumes[index] as (typeof copied.volumes)[number]),
     })),
-    pause:
-      pausedMs === undefined || pods.length === 0
-        ? undefined
-        : { pods: pods.map(({ name }) => name), ms: pausedMs },
+    pause: pausedMs === undefined || pods.length === 0 ? undefined : { pods: pods.map(nameOf), ms: pausedMs },
   };
 }
 
@@ -161,4 +159,8 @@ function fileNames({ name, claim }: ProvisionedVolume): Record<PartName, string>
 
 function notSaved({ node, volumes }: Copying, reason: string): FleetError {
   return new FleetError({ ...volumesNotSaved({ volumes, reason }), host: node.host });
+}
+
+function nameOf({ namespace, name }: ListedPod): string {
+  return `${namespace}/${name}`;
 }

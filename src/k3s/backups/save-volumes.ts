@@ -26,7 +26,7 @@ import {
   storageLeftOut,
   volumesNotSaved,
 } from './error-codes.ts';
-import { probedPods } from './facts.ts';
+import { placedPods } from './facts.ts';
 import {
   type BackupIndex,
   bytesOf,
@@ -171,7 +171,7 @@ export async function saveVolumes(
   );
   const saved: SavedVolume[] = [];
   const failures = [...known];
-  const listPods = () => turn.despiteRuns(() => askApi(query, server, probedPods));
+  const listPods = () => turn.despiteRuns(() => askApi(query, server, placedPods));
   const stop = new AbortController();
   const saveAll = async (onNode: Selection['groups']): Promise<void> => {
     for (const { machine, volumes } of onNode) {

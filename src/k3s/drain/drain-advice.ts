@@ -1,5 +1,6 @@
 import type { ApiFact } from '../../engine/fact.ts';
-import { type ApiObject, apiPath, type Metadata } from '../../kubernetes/api-object.ts';
+import { type ApiObject, apiPath } from '../../kubernetes/api-object.ts';
+import { podsIn } from '../pods/listed-pod.ts';
 import { type LabelSelector, selects } from '../rules/selectors.ts';
 
 /** Explains why `kubectl drain` has failed. */
@@ -16,10 +17,6 @@ function exhaustedBudget({ metadata: { namespace, name }, spec, status }: Budget
     : { namespace, name, selector };
 }
 
-function labelledPod({ metadata }: ApiObject): Pick<Metadata, 'namespace' | 'name' | 'labels'> {
-  return { namespace: metadata.namespace, name: metadata.name, labels: metadata.labels };
-}
-
 /** Which budget protects which pod of a node, because kubectl names only the pod. */
 export function blockingBudgets(node: string): ApiFact<readonly string[]> {
   return {
@@ -27,14 +24,11 @@ export function blockingBudgets(node: string): ApiFact<readonly string[]> {
     read: async (api) => {
       const [budgets, pods] = await Promise.all([
         api.list({ path: apiPath('policy/v1', 'poddisruptionbudgets'), pick: exhaustedBudget }),
-        api.list({
-          path: apiPath('v1', 'pods', { fieldSelector: `spec.nodeName=${node}` }),
-          pick: labelledPod,
-        }),
+        api.list(podsIn({ fieldSelector: `spec.nodeName=${node}` })),
       ]);
       return budgets.flatMap(({ namespace, name, selector }) =>
         pods
-          .filter((pod) => pod.namespace === namespace && selects(selector, pod.labels ?? {}))
+          .filter((pod) => pod.namespace === namespace && selects(selector, pod.labels))
           .map(
             (pod) =>
               `the PodDisruptionBudget ${namespace}/${name} allows no disruptions, and blocks the eviction of ${pod.name} on ${node}`,

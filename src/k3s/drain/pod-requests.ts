@@ -1,6 +1,6 @@
-import { apiPath } from '../../kubernetes/api-object.ts';
-import { type ApiWrite, asDryRun, deletion, type WriteResult } from '../../kubernetes/api-write.ts';
-import { eviction, type Refusal, refusalIn } from '../workloads/evictions.ts';
+import { type ApiWrite, asDryRun, type WriteResult } from '../../kubernetes/api-write.ts';
+import { endPod } from '../pods/end-pod.ts';
+import { type Refusal, refusalIn } from '../workloads/evictions.ts';
 import type { Pod } from '../workloads/workload-state.ts';
 import { putBack, release, withdrawal } from './rules/released-pods.ts';
 
@@ -103,8 +103,7 @@ export function withSent(ledger: Ledger, requests: readonly PodRequest[], elapse
 }
 
 function writeOf({ kind, pod, ifUnchanged }: PodRequest): ApiWrite {
-  const { namespace, name, uid, resourceVersion } = pod;
-  const preconditions = ifUnchanged ? { uid, resourceVersion } : { uid };
+  const version = ifUnchanged ? pod.resourceVersion : undefined;
   switch (kind) {
     case 'release':
       return release(pod);
@@ -113,10 +112,8 @@ function writeOf({ kind, pod, ifUnchanged }: PodRequest): ApiWrite {
     case 'withdraw':
       return withdrawal(pod);
     case 'ask':
-      return asDryRun(eviction(pod, preconditions));
-    case 'evict':
-      return eviction(pod, preconditions);
-    case 'delete':
-      return deletion(apiPath('v1', 'pods', { namespace, name }), preconditions);
+      return asDryRun(endPod(pod, 'evict', version));
+    default:
+      return endPod(pod, kind, version);
   }
 }

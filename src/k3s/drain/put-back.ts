@@ -1,12 +1,13 @@
 import type { Wait } from '../../engine/action.ts';
 import { requestFailed } from '../../engine/error-codes.ts';
+import type { ListedPod } from '../pods/listed-pod.ts';
 import { controlledWait, type Decision, type Poll } from '../workloads/controlled-wait.ts';
 import { provenAfterS } from '../workloads/workload-state.ts';
 import {
   type ReleasedReading,
   type ReleasedReplica,
-  type Replica,
   releasedReplicas,
+  startOf,
 } from './facts/released-replicas.ts';
 import { handOver, handOverPollMs, type Moment } from './hand-over.ts';
 import {
@@ -35,7 +36,7 @@ export interface PutBackState {
   /** By the UID of a pod: see `handOver`. */
   readonly withdrawnAtS: ReadonlyMap<string, number>;
   /** By the UID of a released pod, the replacement that makes room for it. */
-  readonly displaced: ReadonlyMap<string, Replica>;
+  readonly displaced: ReadonlyMap<string, ListedPod>;
 }
 
 export const nothingPutBack: PutBackState = {
@@ -106,10 +107,10 @@ export function putBackNext(
 }
 
 interface Step {
-  readonly pod: Replica;
+  readonly pod: ListedPod;
   readonly requests: readonly PodRequest[];
   readonly withdrawn?: readonly [uid: string, sinceS: number] | undefined;
-  readonly displaces?: Replica | undefined;
+  readonly displaces?: ListedPod | undefined;
 }
 
 function stepOf(
@@ -119,10 +120,10 @@ function stepOf(
   nowS: number,
 ): Step {
   const { ledger } = moment;
-  const isRefused = (kind: PodRequest['kind'], of: Replica): boolean =>
+  const isRefused = (kind: PodRequest['kind'], of: ListedPod): boolean =>
     lastingRefusal(resultsOf(ledger, kind, of), finalAfterS) !== undefined;
   const back: PodRequest = { kind: 'put back', pod };
-  const ends = (ending: Replica, how: 'evict' | 'delete'): Step => {
+  const ends = (ending: ListedPod, how: 'evict' | 'delete'): Step => {
     const { withdrawnAtS, request } = handOver(ending, how, known.withdrawnAtS.get(ending.uid), moment);
     // By the next poll, another replacement could be ready.
     const makesRoom = request?.kind === 'delete' && ending !== pod;
@@ -136,7 +137,7 @@ function stepOf(
   const displaces = known.displaced.get(pod.uid);
   if (desired === undefined || others.length < desired) return { pod, requests: [back], displaces };
   // A pod that serves, or has been withdrawn a moment ago, still gets requests.
-  const hasServed = (one: Replica): boolean =>
+  const hasServed = (one: ListedPod): boolean =>
     one.isReady || moment.serving.has(one.uid) || timesMade(ledger, 'withdraw', one) > 0;
   const idle = others.find((one) => !hasServed(one));
   if (idle !== undefined) {
@@ -151,7 +152,7 @@ function stepOf(
   }
   if (!isRefused('ask', pod) && !isRefused('evict', pod)) {
     // The node's clock may be ahead of the server's.
-    const isProven = others.every(({ startedAtS }) => Math.abs(nowS - startedAtS) >= provenAfterS);
+    const isProven = others.every((one) => Math.abs(nowS - startOf(one)) >= provenAfterS);
     return isProven ? ends(pod, 'evict') : { pod, requests: [] };
   }
   // The pod may not be evicted, so its replacement goes. Of two pods the ReplicaSet deletes the one that is not ready.

@@ -15,7 +15,6 @@ import {
 import { drainBeforeDeletion, drainImpact } from '../drain/drain.ts';
 import { podsLost } from '../drain/drain-steps.ts';
 import { agentTokens, type TokensByServer } from '../facts/agent-tokens.ts';
-import { type BarePod, barePods } from '../facts/bare-pods.ts';
 import { type InUse, isStopped } from '../facts/in-use.ts';
 import type { NodeIdentity } from '../facts/node-identity.ts';
 import { type K3sNode, k3sNodes } from '../facts/nodes.ts';
@@ -30,6 +29,7 @@ import { k3sNode, observedNodeName } from '../node-view/node.ts';
 import { askIdentity, askService } from '../node-view/queries.ts';
 import { lastServerRemoved } from '../planner/error-codes.ts';
 import { membersAmong, whyNotRemoveNode, whyNotStop } from '../planner/may-server-stop.ts';
+import { type BarePod, barePods } from '../pods/bare-pods.ts';
 import { leavingDropIn, unitName } from '../rules/paths.ts';
 import { quorumOf } from '../rules/quorum.ts';
 import { movesFrom } from '../volumes/local-volumes.ts';

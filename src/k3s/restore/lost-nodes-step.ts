@@ -6,9 +6,10 @@ import { change, refuseWith, unchanged } from '../../engine/step.ts';
 import { k3sNodes } from '../facts/nodes.ts';
 import { inputOf } from '../inventory/operation-inputs.ts';
 import { k3sStep } from '../node-view/k3s-step.ts';
+import { endPod } from '../pods/end-pod.ts';
+import type { ListedPod } from '../pods/listed-pod.ts';
 import { noApiReady } from '../snapshots/error-codes.ts';
-import { endPod } from '../volumes/pod-waits.ts';
-import { type ListedPod, listedPods } from '../workloads/facts/listed-pod.ts';
+import { listedPods } from '../workloads/facts/pod.ts';
 import { deleteGoneNodes } from './restore-end.ts';
 
 /** The pods that have a node and a controller. */

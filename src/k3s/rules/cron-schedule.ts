@@ -4,6 +4,8 @@ export interface CronSchedule {
   readonly timer: readonly string[];
   /** The five fields of a crontab; `undefined` if cron cannot express it. */
   readonly crontab: string | undefined;
+  /** No two runs are further apart, in any time zone. Infinite if it names months. */
+  readonly longestGapS: number;
 }
 
 const months = ['jan', 'feb', 'mar', 'apr', 'may', 'jun', 'jul', 'aug', 'sep', 'oct', 'nov', 'dec'];
@@ -36,7 +38,11 @@ export function cronSchedule(text: string): CronSchedule | undefined {
   if (spec.startsWith('@every ')) {
     const seconds = secondsOf(spec.slice('@every '.length).trim());
     if (seconds === undefined) return undefined;
-    return { timer: [`OnActiveSec=${seconds}`, `OnUnitActiveSec=${seconds}`], crontab: undefined };
+    return {
+      timer: [`OnActiveSec=${seconds}`, `OnUnitActiveSec=${seconds}`],
+      crontab: undefined,
+      longestGapS: seconds,
+    };
   }
   const words = (named[spec] ?? spec).split(/\s+/);
   const fields = bounds.map((bound, at) => fieldOf(words[at] ?? '', bound));
@@ -55,7 +61,18 @@ export function cronSchedule(text: string): CronSchedule | undefined {
         ? [on('*', inWeek)]
         : // cron runs on days that match one of the two, and systemd on those that match both.
           [on(day, ''), on('*', inWeek)];
-  return { timer, crontab: zone === undefined ? fields.join(' ') : undefined };
+  // Not every month has a 31st.
+  const daysApart = month !== '*' ? Infinity : weekday !== '*' ? 7 : day !== '*' ? 62 : 0;
+  const longestGapS =
+    daysApart * 86_400 || (hour === '*' ? longestGap(minute, 60) * 60 : longestGap(hour, 24) * 3600);
+  return { timer, crontab: zone === undefined ? fields.join(' ') : undefined, longestGapS };
+}
+
+/** @param size the field begins again after so many */
+function longestGap(field: string, size: number): number {
+  if (field === '*') return 1;
+  const [first = 0, ...rest] = field.split(',').map(Number);
+  return Math.max(...[...rest, first + size].map((one, at) => one - (rest[at - 1] ?? first)));
 }
 
 /** A list of numbers, or `*`; `undefined` for a field that k3s refuses. */

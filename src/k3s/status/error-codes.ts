@@ -24,6 +24,20 @@ export const clusterUnhealthy = stillUnhealthy.variant({
   example: { problems: ['shop/web: 0 of 2 run, it exits with code 1 (3 restarts)'] },
 });
 
+export const objectsGone = declareError('OBJECTS_GONE', {
+  explanation:
+    'A workload or a claim that a manifest or a chart of the inventory has applied is no longer in the cluster.',
+  message: (gone: {
+    source: string;
+    isOfChart: boolean;
+    objects: readonly { kind: string; name: string }[];
+  }) =>
+    `the cluster no longer has ${oneLine(nameList(gone.objects.map(({ kind, name }) => `${kind} ${name}`)))} of the ${gone.isOfChart ? 'chart' : 'manifest'} ${gone.source}`,
+  fix: ({ source, isOfChart }) =>
+    `To create what is gone, run ${isOfChart ? `on a server: sudo k3s kubectl delete job -n kube-system helm-install-${source}` : 'fleet up'}. A claim that this creates is empty: fleet backup restore DIR --claim NAMESPACE/NAME then brings back its data. What may be gone belongs in workload_exempt.`,
+  example: { source: 'shop.yaml', isOfChart: false, objects: [{ kind: 'StatefulSet', name: 'shop/db' }] },
+});
+
 export const waitWithoutServer = flagNeedsAll.variant({
   message: '--wait needs a server to query, but --limit excludes all servers',
   fix: 'Leave --limit out, or add a server to it.',

@@ -1,15 +1,22 @@
 import { FleetError, type Problem } from '../../core/errors.ts';
 import { globMatcher } from '../../core/glob.ts';
+import { groupBy } from '../../core/grouping.ts';
 import { shortReason } from '../../core/shortened.ts';
 import { atMost, oneLine } from '../../core/wording.ts';
 import { isCoreDns } from '../addons/dns-state.ts';
 import { releaseMissing } from '../charts/facts/helm-charts.ts';
-import { startGraceS } from '../facts/pod-trouble.ts';
 import type { Condition } from '../history/operation-table.ts';
 import { manifestFailed } from '../manifests/error-codes.ts';
 import { podNetworkBroken } from '../network/probe/error-codes.ts';
+import { startGraceS } from '../pods/pod-verdict.ts';
 import { volumeDataMissing, volumesBegunAnew } from '../volumes/error-codes.ts';
-import { chartHasFailed, chartWithoutRelease, clusterUnhealthy, secondNode } from './error-codes.ts';
+import {
+  chartHasFailed,
+  chartWithoutRelease,
+  clusterUnhealthy,
+  objectsGone,
+  secondNode,
+} from './error-codes.ts';
 import type { ObservedCluster } from './observe-cluster.ts';
 import type { ObservedChart, ObservedServices } from './observe-services.ts';
 import { isNotInstalled, podLines } from './problems.ts';
@@ -98,6 +105,7 @@ function serviceFindings(services: ObservedServices): readonly Finding[] {
   const counts = (name: string): boolean => !matchers.some((matches) => matches(name));
   const volumes = lostVolumes.filter(({ claim }) => counts(claim));
   const anew = begunAnew.filter(({ claim }) => counts(claim));
+  const gone = (services.gone ?? []).filter(({ name }) => counts(name));
   const noDns =
     dns === undefined || dns.kind === 'running' || (dns.kind === 'off' && !dns.hasFailed) ? undefined : dns;
   const coreDns = services.pods.find(isCoreDns);
@@ -129,6 +137,10 @@ function serviceFindings(services: ObservedServices): readonly Finding[] {
             problem: volumesBegunAnew({ volumes: anew }),
           },
         ]),
+    ...groupBy(gone, ({ source, isOfChart }) => `${isOfChart} ${source}`).map((objects) => {
+      const problem = objectsGone({ ...objects[0], objects });
+      return { text: problem.message, problem };
+    }),
     ...charts.flatMap(chartFinding),
     ...manifests.flatMap(({ name, state, reason }): Finding | [] => {
       if (state === 'applied') return [];

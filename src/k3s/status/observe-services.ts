@@ -10,13 +10,17 @@ import {
   clusterWorkloads,
   installsCharts,
 } from '../health/facts/cluster-workloads.ts';
-import { type NotRunning, notRunningIn } from '../health/not-running.ts';
+import type { NotRunning } from '../health/finding.ts';
+import { notRunningIn } from '../health/not-running.ts';
+import { firstNodeOf } from '../inventory/cluster.ts';
+import { type GoneObject, goneObjects } from '../manifests/facts/gone-objects.ts';
 import { type ManifestState, manifestStates } from '../manifests/facts/manifest-states.ts';
 import { firstServerOf } from '../node/cluster-nodes.ts';
 import { nodeToReturnTo } from '../node/second-node.ts';
 import { k3sSetting } from '../node-view/written-settings.ts';
 import { type LoadedCluster, viewNamed } from '../operation/loaded-cluster.ts';
 import type { QueryResult } from '../operation/query-hosts.ts';
+import type { NodeStates } from '../pods/pod-verdict.ts';
 import { findSpares, type HostedVolume, judgeDirectories } from '../volumes/disks.ts';
 import { type PinnedVolume, pinnedVolumes, provisionedAmong } from '../volumes/facts/pinned-volumes.ts';
 import type { SavedDirectories } from '../volumes/facts/saved-directories.ts';
@@ -36,8 +40,9 @@ export type ObservedChart = Pick<
 export interface ObservedServices {
   readonly charts: readonly ObservedChart[];
   readonly manifests?: readonly ManifestState[];
-  /** Workloads with pods that are not running. */
+  /** What is not shown to work. */
   readonly pods: readonly NotRunning[];
+  readonly gone?: readonly GoneObject[];
   readonly addresses: readonly ServedAddress[];
   readonly dns?: DnsState | undefined;
   /** The hosts that `up` returns to their first Node. */
@@ -83,9 +88,14 @@ export function serviceFacts(loaded: LoadedCluster, host: string): readonly AnyF
     servedAddresses,
     helmCharts,
     manifestStates(setup.folder),
+    goneFor(loaded, host),
     dnsState(setup),
     pinnedVolumes,
   ];
+}
+
+function goneFor({ fleet, cluster }: LoadedCluster, host: string): ReturnType<typeof goneObjects> {
+  return goneObjects(viewOf(fleet.hosts.get(host) ?? firstNodeOf(cluster()), fleet));
 }
 
 /**
@@ -114,6 +124,8 @@ export async function observeServices(
   if ('unavailable' in charts) return without(charts.unavailable);
   const manifests = readingOf(result, manifestStates(setup.folder));
   if ('unavailable' in manifests) return without(manifests.unavailable);
+  const gone = readingOf(result, goneFor(loaded, result.host));
+  if ('unavailable' in gone) return without(gone.unavailable);
   const volumes = result.of(pinnedVolumes);
   if (volumes === undefined) return without('it has not listed the volumes');
   const nodeNames = new Map(known.statuses.map(({ host, node }) => [host, node]));
@@ -134,7 +146,8 @@ export async function observeServices(
     services: {
       manifests: manifests.manifests,
       charts: installsCharts(server) ? charts.charts.map(withoutValues) : [],
-      pods: notRunningIn(workloads, unreadyNodes(known)),
+      pods: notRunningIn(workloads, nodeStates(known)),
+      gone,
       addresses,
       dns: result.of(dnsState(setup)),
       lostVolumes: expected.filter(
@@ -178,19 +191,15 @@ function secondNodes(
 }
 
 /** The API still shows a node as ready for 40 s after its k3s has ended. */
-function unreadyNodes({ nodes, statuses }: KnownNodes): ReadonlySet<string> {
-  return new Set([
-    ...nodes.filter(({ ready }) => !ready).map(({ name }) => name),
-    ...statuses.filter(({ ready }) => ready === false).map(({ node }) => node),
-  ]);
+function nodeStates({ nodes, statuses }: KnownNodes): NodeStates {
+  const down = new Set(statuses.flatMap(({ node, ready }) => (ready === false ? node : [])));
+  return new Map(nodes.map(({ name, ready }) => [name, { isReady: ready && !down.has(name) }]));
 }
 
-function releasedPodsIn({ objects }: ClusterWorkloads): readonly Problem[] {
-  return objects
-    .filter(({ isReleased, endsAtS }) => isReleased && endsAtS === undefined)
-    .map(({ metadata, nodeName }) =>
-      podReleased({ pod: `${metadata.namespace}/${metadata.name}`, node: nodeName }),
-    );
+function releasedPodsIn({ pods }: ClusterWorkloads): readonly Problem[] {
+  return pods
+    .filter(({ releasedHash, isTerminating }) => releasedHash !== '' && !isTerminating)
+    .map(({ namespace, name, node }) => podReleased({ pod: `${namespace}/${name}`, node }));
 }
 
 function withoutValues(found: HelmChart): ObservedChart {

@@ -1,7 +1,7 @@
 import { groupBy } from '../../core/grouping.ts';
 import { shortReason } from '../../core/shortened.ts';
 import { maxLines, nameList, oneLine } from '../../core/wording.ts';
-import type { NotRunning } from '../health/not-running.ts';
+import type { NotRunning } from '../health/finding.ts';
 import { lacksK3s } from './node-status.ts';
 import type { ObservedCluster } from './observe-cluster.ts';
 

@@ -4,8 +4,10 @@ import type { ApiFact } from '../../engine/fact.ts';
 import { type ApiObject, apiPath } from '../../kubernetes/api-object.ts';
 import { type ApiWrite, create, deletion, mergePatch } from '../../kubernetes/api-write.ts';
 import { asStored } from '../planner/cluster-identity.ts';
+import { endPod } from '../pods/end-pod.ts';
 import { controlledWait, type Decision, type Poll } from '../workloads/controlled-wait.ts';
-import { type ClaimPod, readClaimPods, type Unavailable } from './claim-pods.ts';
+import type { Pod } from '../workloads/workload-state.ts';
+import { readClaimPods, type Unavailable } from './claim-pods.ts';
 import { moveStopped } from './error-codes.ts';
 import {
   type ClaimObject,
@@ -17,7 +19,6 @@ import {
   type VolumeManifest,
   type VolumeObject,
 } from './facts/volume-manifest.ts';
-import { endPod } from './pod-waits.ts';
 
 /**
  * Deletes PersistentVolumes and creates them again, because their node affinity and path cannot be changed. Each poll sends the next request that
@@ -31,7 +32,7 @@ export interface Binding {
   readonly volume: VolumeObject | undefined;
   /** `undefined` also if the claim of that name is another one by now. */
   readonly claim: ClaimObject | undefined;
-  readonly pods: readonly ClaimPod[];
+  readonly pods: readonly Pod[];
 }
 
 /** In the order of the manifests. */

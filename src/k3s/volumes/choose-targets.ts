@@ -3,10 +3,11 @@ import { formatBytes } from '../../core/wording.ts';
 import type { FileSystem } from '../../engine/hosts/file-systems.ts';
 import { tolerates } from '../inventory/charts/known/scheduling.ts';
 import type { NodeSettings } from '../inventory/settings.ts';
+import type { ListedPod } from '../pods/listed-pod.ts';
 import { selectsNode } from '../rules/selectors.ts';
 import type { ListedNode } from '../workloads/facts/listed-node.ts';
 import { fits } from '../workloads/placement.ts';
-import type { ScheduledPod, Scheduling } from './claim-users.ts';
+import type { Scheduling } from './claim-users.ts';
 import type { NoTarget, Obstacle } from './error-codes.ts';
 import type { DirectorySize } from './facts/directories.ts';
 import type { PinnedVolume, ProvisionedVolume } from './facts/pinned-volumes.ts';
@@ -139,8 +140,8 @@ function obstacleOf(
   const drains = settings.drain !== 'never';
   for (const pod of pods.filter(({ isTerminating }) => !isTerminating)) {
     const about = { host, volumes, subject: pod.workload };
-    if (pod.hasController && tolerates(pod, [cordonTaint])) return { ...about, cause: 'tolerant' };
-    if (drains && !pod.hasController && !settings.drainForce) return { ...about, cause: 'bare' };
+    if (pod.owner.kind !== '' && tolerates(pod, [cordonTaint])) return { ...about, cause: 'tolerant' };
+    if (drains && pod.owner.kind === '' && !settings.drainForce) return { ...about, cause: 'bare' };
     if (drains && pod.hasEmptyDir && !settings.drainDeleteEmptyDir) return { ...about, cause: 'emptyDir' };
   }
   return undefined;
@@ -163,7 +164,7 @@ interface Surroundings {
   readonly nodes: ReadonlyMap<string, ListedNode>;
   readonly placed: ReadonlyMap<Group, Target>;
   /** Where they will run after the moves so far. */
-  readonly others: readonly ScheduledPod[];
+  readonly others: readonly ListedPod[];
 }
 
 function assess(

@@ -1,5 +1,6 @@
 import type { MoveRecord } from '../facts/cluster-record.ts';
-import { type ClaimPod, whyNotBack } from './claim-pods.ts';
+import type { Pod } from '../workloads/workload-state.ts';
+import { whyNotBack } from './claim-pods.ts';
 import { type MovedVolume, newCopyPath, oldCopyPath } from './rules/move.ts';
 
 /** Decides how an open move ends, from what its nodes and the API show now. A pure function. */
@@ -10,7 +11,7 @@ export type Directories = readonly string[] | 'unreachable' | 'lost';
 export interface MoveState {
   readonly from: Directories;
   readonly to: Directories;
-  readonly pods: readonly ClaimPod[];
+  readonly pods: readonly Pod[];
   /** None of its PersistentVolumes exists, so no pod can start. */
   readonly isUnbound: boolean;
   /** The two copies have been compared, and no pod has written to the new one. */

@@ -1,8 +1,9 @@
-import type { PodTemplate, ScheduledPod, Scheduling } from './claim-users.ts';
+import type { ListedPod } from '../pods/listed-pod.ts';
+import type { PodTemplate, Scheduling } from './claim-users.ts';
 
 export interface VolumeGroup<Volume> {
   readonly volumes: readonly Volume[];
-  readonly pods: readonly ScheduledPod[];
+  readonly pods: readonly ListedPod[];
   /** The pods, and the templates of later ones. */
   readonly users: readonly PodTemplate[];
 }

@@ -13,8 +13,9 @@ import { askIdentities } from '../node/record-writes.ts';
 import { k3sStep } from '../node-view/k3s-step.ts';
 import { k3sNode } from '../node-view/node.ts';
 import { identifyCluster, type ObservedIdentities } from '../planner/cluster-identity.ts';
+import type { Pod } from '../workloads/workload-state.ts';
 import { bind, bindingWait, unbindUnused } from './binding.ts';
-import { awaitedAmong, type ClaimPod, claimPods, type Unavailable } from './claim-pods.ts';
+import { awaitedAmong, claimPods, type Unavailable } from './claim-pods.ts';
 import { copyIsPlain, moveStopped } from './error-codes.ts';
 import { type PinnedVolume, pinnedVolumes, provisionedAmong } from './facts/pinned-volumes.ts';
 import { forNode, isOnNode, labelled } from './facts/volume-manifest.ts';
@@ -32,7 +33,7 @@ interface Observed {
   readonly identities: ObservedIdentities;
   readonly nodes: K3sNodes;
   readonly volumes: readonly PinnedVolume[] | undefined;
-  readonly pods: readonly ClaimPod[] | Unavailable;
+  readonly pods: readonly Pod[] | Unavailable;
 }
 
 /** Runs on a server that stays. Wherever it stops, `k3s_volume_move` finishes or undoes the move. */

@@ -19,8 +19,9 @@ import { askIdentities } from '../node/record-writes.ts';
 import { k3sStep } from '../node-view/k3s-step.ts';
 import { k3sNode } from '../node-view/node.ts';
 import { identifyCluster, type ObservedIdentities } from '../planner/cluster-identity.ts';
+import type { Pod } from '../workloads/workload-state.ts';
 import { bind, bindingWait, unbind } from './binding.ts';
-import { type ClaimPod, claimPods, type Unavailable } from './claim-pods.ts';
+import { claimPods, type Unavailable } from './claim-pods.ts';
 import { type Directories, endOfMove, type MoveEnding } from './end-of-move.ts';
 import { moveAbandoned, moveNeedsHost, moveUndone, newCopyLeft } from './error-codes.ts';
 import { existingPaths } from './facts/directories.ts';
@@ -50,7 +51,7 @@ interface Observed {
   readonly paths?: ByHost<readonly string[]>;
   readonly sums?: ByHost<string>;
   readonly volumes?: ByHost<readonly PinnedVolume[]>;
-  readonly pods?: ByHost<readonly ClaimPod[] | Unavailable>;
+  readonly pods?: ByHost<readonly Pod[] | Unavailable>;
 }
 
 /** An open move with all that its actions depend on. */

@@ -1,34 +1,16 @@
 import { type Wait, waitUntil } from '../../engine/action.ts';
-import { apiPath } from '../../kubernetes/api-object.ts';
-import { type ApiWrite, deletion } from '../../kubernetes/api-write.ts';
+import { type Ending, endPod } from '../pods/end-pod.ts';
 import { controlledWait, type Decision, type Poll } from '../workloads/controlled-wait.ts';
-import { eviction, refusalIn } from '../workloads/evictions.ts';
-import { type ClaimPod, claimPods, type Unavailable, whyNotBack } from './claim-pods.ts';
+import { refusalIn } from '../workloads/evictions.ts';
+import type { Pod } from '../workloads/workload-state.ts';
+import { claimPods, type Unavailable, whyNotBack } from './claim-pods.ts';
 import { moveStopped, refillStopped } from './error-codes.ts';
 import { usedPaths } from './facts/directories.ts';
 import { claimsText, type MovedVolume, type MoveEnd } from './rules/move.ts';
 
 /** The waits in which the pods of moving volumes end, and come back. */
 
-/** `force` is for a pod whose containers cannot be running, and whose kubelet would never confirm that. */
-export type Ending = 'evict' | 'delete' | 'force';
-
-export function endPod(
-  { namespace, name, uid }: Pick<ClaimPod, 'namespace' | 'name' | 'uid'>,
-  how: Ending,
-): ApiWrite {
-  const write =
-    how === 'evict'
-      ? eviction({ namespace, name }, { uid })
-      : deletion(apiPath('v1', 'pods', { namespace, name }), { uid });
-  return {
-    ...write,
-    body: how === 'force' ? { ...write.body, gracePeriodSeconds: 0 } : write.body,
-    tolerates: 'any',
-  };
-}
-
-type Pods = readonly ClaimPod[] | Unavailable;
+type Pods = readonly Pod[] | Unavailable;
 
 interface Waiting {
   readonly server: string;

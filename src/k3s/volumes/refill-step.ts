@@ -11,8 +11,9 @@ import { askIdentities } from '../node/record-writes.ts';
 import { k3sStep } from '../node-view/k3s-step.ts';
 import { k3sNode } from '../node-view/node.ts';
 import { identifyCluster, type ObservedIdentities } from '../planner/cluster-identity.ts';
+import type { Pod } from '../workloads/workload-state.ts';
 import { rebindActions } from './bound-step.ts';
-import { type ClaimPod, claimPods, type Unavailable } from './claim-pods.ts';
+import { claimPods, type Unavailable } from './claim-pods.ts';
 import { refillStopped } from './error-codes.ts';
 import { fixedPaths, usedPaths } from './facts/directories.ts';
 import { type PinnedVolume, pinnedVolumes, provisionedAmong } from './facts/pinned-volumes.ts';
@@ -45,7 +46,7 @@ interface Observed {
   readonly identities: ObservedIdentities;
   readonly nodes: K3sNodes;
   readonly volumes: readonly PinnedVolume[] | undefined;
-  readonly pods: readonly ClaimPod[] | Unavailable;
+  readonly pods: readonly Pod[] | Unavailable;
   readonly used: ReadonlyMap<string, readonly string[] | undefined>;
   readonly fixed: ReadonlyMap<string, readonly string[] | undefined>;
 }

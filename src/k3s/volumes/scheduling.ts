@@ -1,6 +1,7 @@
+import type { ListedPod } from '../pods/listed-pod.ts';
+import type { PodTerm } from '../pods/pod-spec.ts';
 import { selects } from '../rules/selectors.ts';
 import type { ListedNode } from '../workloads/facts/listed-node.ts';
-import type { PodTerm, ScheduledPod } from './claim-users.ts';
 
 /**
  * The scheduler's filters that depend on other pods: resources, host ports, and required pod affinity and anti-affinity.
@@ -9,20 +10,20 @@ import type { PodTerm, ScheduledPod } from './claim-users.ts';
 
 /** Why these pods cannot run on a node together, beside the others; `undefined` if they can. */
 export function whyNotBeside(
-  pods: readonly ScheduledPod[],
+  pods: readonly ListedPod[],
   node: ListedNode,
-  others: readonly ScheduledPod[],
+  others: readonly ListedPod[],
   nodes: ReadonlyMap<string, ListedNode>,
 ): string | undefined {
   const here = others.filter((other) => other.node === node.name);
   const lacking = (['pods', 'cpu', 'memory'] as const).find((resource) => {
-    const sum = (some: readonly ScheduledPod[]): number =>
+    const sum = (some: readonly ListedPod[]): number =>
       some.reduce((all, { requests }) => all + requests[resource], 0);
     return sum(pods) > 0 && sum(pods) + sum(here) > (node.health.allocatable[resource] ?? 0);
   });
   if (lacking !== undefined)
     return `it has too little ${lacking === 'pods' ? 'room for pods' : lacking} for ${pods[0]?.workload}`;
-  const isInDomain = ({ topologyKey: key }: PodTerm, other: ScheduledPod): boolean =>
+  const isInDomain = ({ topologyKey: key }: PodTerm, other: ListedPod): boolean =>
     node.labels[key] !== undefined && nodes.get(other.node)?.labels[key] === node.labels[key];
   for (const pod of pods) {
     const port = pod.hostPorts.find((one) => here.some(({ hostPorts }) => hostPorts.includes(one)));
@@ -45,8 +46,8 @@ export function whyNotBeside(
 /** A selector of namespaces is taken to select all. */
 function isSelected(
   { labelSelector, namespaces = [], namespaceSelector }: PodTerm,
-  owner: ScheduledPod,
-  pod: ScheduledPod,
+  owner: ListedPod,
+  pod: ListedPod,
 ): boolean {
   const isInScope =
     namespaceSelector !== undefined ||

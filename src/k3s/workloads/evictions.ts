@@ -2,8 +2,7 @@ import { groupBy } from '../../core/grouping.ts';
 import { listed } from '../../core/words.ts';
 import type { ApiFact } from '../../engine/fact.ts';
 import type { ApiFailure } from '../../kubernetes/api-failure.ts';
-import { apiPath } from '../../kubernetes/api-object.ts';
-import { type ApiWrite, create } from '../../kubernetes/api-write.ts';
+import { endPod } from '../pods/end-pod.ts';
 import type { EvictionObstacle } from './error-codes.ts';
 import { isTiedToNode } from './placement.ts';
 import { surgingPod } from './surging-pod.ts';
@@ -37,7 +36,7 @@ export function podGroups(
   const drained = new Set(nodes);
   const pairs = budgets.flatMap((budget) =>
     budget.pods
-      .filter((pod) => drained.has(pod.node) && !pod.isPending && !pod.isTerminating)
+      .filter((pod) => drained.has(pod.node) && pod.phase !== 'Pending' && !pod.isTerminating)
       .map((pod) => ({ pod, budget })),
   );
   const covered = groupBy(pairs, ({ pod }) => pod.uid).map(([{ pod, budget }, ...more]) => {
@@ -56,19 +55,6 @@ export function podGroups(
     .slice(0, most);
 }
 
-/** The UID keeps a repeated request from evicting the pod that a StatefulSet has created under the same name. */
-export function eviction(
-  { namespace, name }: Pick<Pod, 'namespace' | 'name'>,
-  preconditions: { readonly uid: string; readonly resourceVersion?: string },
-): ApiWrite {
-  return create(apiPath('v1', 'pods', { namespace, name, subresource: 'eviction' }), {
-    apiVersion: 'policy/v1',
-    kind: 'Eviction',
-    metadata: { namespace, name },
-    deleteOptions: { preconditions },
-  });
-}
-
 /** The pod is gone or has changed, or the API is away. */
 const noRefusals: readonly (number | undefined)[] = [404, 409, 503, 504, undefined];
 
@@ -81,7 +67,7 @@ export function refusalIn(failure: ApiFailure | undefined): Refusal | undefined 
 export function dryRunFact({ pods: [pod] }: PodGroup): ApiFact<Refusal | undefined> {
   return {
     key: `kubernetes:eviction:${pod.uid}`,
-    read: async (api) => refusalIn(await api.dryRun(eviction(pod, { uid: pod.uid }))),
+    read: async (api) => refusalIn(await api.dryRun(endPod(pod, 'evict'))),
     unavailable: () => undefined,
     volatile: true,
   };

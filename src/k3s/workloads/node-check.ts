@@ -1,10 +1,10 @@
 import { usageError } from '../../core/errors.ts';
 import { listed } from '../../core/words.ts';
-import { podTrouble } from '../facts/pod-trouble.ts';
+import { failureText, hasEnded, type ListedPod } from '../pods/listed-pod.ts';
+import { judgePod, readyNodes } from '../pods/pod-verdict.ts';
 import type { Decision, Poll } from './controlled-wait.ts';
 import { nodeCheckFailed, pressureWatchInvalid, testPodUnstarted } from './error-codes.ts';
 import type { ListedNode } from './facts/listed-node.ts';
-import { failureText, hasEnded, type ListedPod } from './facts/listed-pod.ts';
 import type { NodeReading } from './facts/node-health.ts';
 import type { NodeHealth } from './facts/rollout-record.ts';
 import { createTestPod, deleteTestPod, testPodName } from './facts/test-pod.ts';
@@ -150,8 +150,12 @@ function testWithPod(
   // The pod gets its full time once its image is there.
   if (delay !== undefined) return { state: { createdAtS: elapsedS, isSeen: true }, waitsFor };
   // Any error of a container shows that it has a sandbox.
-  const trouble = podTrouble({ status: pod.status ?? {}, madeAtS: 0, nodeName: node.name }, 0);
-  if (trouble?.isError === true) return ended(`its test pod has a sandbox, but ${trouble.reason}`);
+  const { isError, reason } = judgePod(pod, {
+    nowS: pod.createdAtS,
+    nodes: readyNodes,
+    lastEvent: () => undefined,
+  });
+  if (isError && !pod.isTerminating) return ended(`its test pod has a sandbox, but ${reason}`);
   const sandboxError = reading.sandboxError && `its test pod gets no sandbox: ${reading.sandboxError}`;
   if (!isLate) return { state: { ...state, isSeen: true }, waitsFor: sandboxError ?? waitsFor };
   return sandboxError === undefined

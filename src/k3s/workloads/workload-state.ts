@@ -1,6 +1,6 @@
-import type { ReplicaSetOfPod } from '../drain/rules/released-pods.ts';
+import type { ListedPod } from '../pods/listed-pod.ts';
+import type { PodVerdict } from '../pods/pod-verdict.ts';
 import type { NodeMarks } from '../rules/node-marks.ts';
-import type { NodeSelectorTerm } from '../rules/selectors.ts';
 import type { Expectation, NodeHealth } from './facts/rollout-record.ts';
 
 /** The workloads of a cluster at one moment. */
@@ -41,45 +41,15 @@ export interface Workload {
   readonly degraded?: { readonly nodes: readonly string[]; readonly rebuilt: number | undefined } | undefined;
 }
 
-export interface Pod {
-  readonly uid: string;
-  readonly namespace: string;
-  readonly name: string;
-  /** Empty until it is scheduled. */
-  readonly node: string;
-  /** It is Ready on a Ready node, is not terminating, and has not just crashed. */
-  readonly isAvailable: boolean;
-  /** Its condition and phase, by which the API decides on an eviction. */
-  readonly isReady: boolean;
-  readonly isPending: boolean;
-  readonly isTerminating: boolean;
-  /** The scheduler has found no node, and preempts no other pod for it. */
-  readonly isUnschedulable: boolean;
-  readonly isCrashLooping: boolean;
+/** A pod with its verdict. Its `affinities` include those of its volumes. */
+export interface Pod extends ListedPod, PodVerdict {
   /** It is not available, and has no error. */
   readonly isStarting: boolean;
-  /** Why it is not available; empty if it is. */
-  readonly reason: string;
   readonly ageS: number;
-  /** Its age, or the time since a reboot has started it again. */
-  readonly startsForS: number;
   /** The age of its newest running container. */
   readonly runsForS: number;
-  readonly containerIds: string;
-  /** Set for a pod of a Deployment. */
-  readonly replicaSet?: ReplicaSetOfPod | undefined;
-  /** A drain has taken it out of its ReplicaSet. */
-  readonly isReleased: boolean;
-  readonly resourceVersion: string;
-  readonly hasEmptyDir: boolean;
-  /** It names a disk without a claim. */
-  readonly hasInlineDisk: boolean;
   /** Its claims that only one node can mount. */
   readonly singleNodeClaims: readonly string[];
-  readonly nodeSelector: Readonly<Record<string, string>>;
-  readonly tolerations: readonly unknown[];
-  /** The required node affinities of the pod and of its volumes. A node must match each. */
-  readonly affinities: readonly (readonly NodeSelectorTerm[])[];
 }
 
 /** A PodDisruptionBudget. */

@@ -2,18 +2,17 @@ import { describe, expect, it } from 'vitest';
 import type { Wait } from '../../../src/engine/action.ts';
 import type { FactReader } from '../../../src/engine/fact.ts';
 import { k3sAddonsStep } from '../../../src/k3s/addons/addons.ts';
-import type { WorkloadObject } from '../../../src/k3s/health/facts/workload-objects.ts';
-import { nowS, served } from '../health/workload-objects.ts';
+import { type Served, served, workloadsOf } from '../health/workload-objects.ts';
 import { actionsIn, decided, nodesOf } from '../rules/inventory-of.ts';
 
 /** A DaemonSet whose only pod waits for this reason. */
-function waiting(name: string, reason: string, namespace = 'kube-system'): readonly WorkloadObject[] {
+function waiting(name: string, reason: string, namespace = 'kube-system'): readonly Served[] {
   const ownerReferences = [{ kind: 'DaemonSet', name, controller: true }];
   return [
     served('DaemonSet', name, { metadata: { namespace }, status: { desiredNumberScheduled: 1 } }),
     served('Pod', `${name}-x`, {
       metadata: { namespace, ownerReferences },
-      madeAtS: nowS - 20,
+      ageS: 20,
       status: { phase: 'Pending', containerStatuses: [{ image: 'a', state: { waiting: { reason } } }] },
     }),
   ];
@@ -23,14 +22,10 @@ const starts = (name: string, namespace?: string) => waiting(name, 'ContainerCre
 const fails = (name: string, namespace?: string) => waiting(name, 'ImagePullBackOff', namespace);
 
 describe("k3s' own add-ons", () => {
-  const plan = async (
-    objects: readonly WorkloadObject[],
-    args: object = {},
-    vars: Record<string, unknown> = {},
-  ) =>
+  const plan = async (objects: readonly Served[], args: object = {}, vars: Record<string, unknown> = {}) =>
     decided(
       k3sAddonsStep,
-      { workloads: { nowS, objects }, nodes: { nodes: [] } },
+      { workloads: workloadsOf(objects), nodes: { nodes: [] } },
       (await nodesOf({ vars }))('s1'),
       args,
     );
@@ -65,7 +60,7 @@ describe("k3s' own add-ons", () => {
 
   it.each(['workloads', 'nodes'])('are unchecked if the API does not list the %s', async (what) => {
     const observed = {
-      workloads: { nowS, objects: [] },
+      workloads: workloadsOf([]),
       nodes: { nodes: [] },
       [what]: { unavailable: '503' },
     };
@@ -76,7 +71,7 @@ describe("k3s' own add-ons", () => {
 
   it('are still starting while any node imports an archive', async () => {
     const host = (await nodesOf({ agents: ['a1'], vars: { airgap_dir: '/srv' } }))('s1');
-    const workloads = { nowS, objects: fails('coredns') };
+    const workloads = workloadsOf(fails('coredns'));
     const running = { kind: 'running', archive: 'a.tar', readBytes: 1, sizeBytes: 2 };
     const planWith = (found: object, args = {}) =>
       decided(

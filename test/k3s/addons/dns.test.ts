@@ -129,7 +129,7 @@ describe('cluster DNS', () => {
   const refused = { conditions: [{ type: 'ReplicaFailure', status: 'True', message: 'exceeded quota' }] };
   const events = [
     {
-      involvedObject: { namespace: 'kube-system', name: 'coredns-1' },
+      involvedObject: { kind: 'Pod', namespace: 'kube-system', name: 'coredns-1' },
       type: 'Warning',
       message: 'runc failed',
     },

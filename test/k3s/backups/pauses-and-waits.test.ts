@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { whyNotRunning } from '../../../src/k3s/backup-restore/await-workloads.ts';
 import { pauseLimitS } from '../../../src/k3s/backups/copy-volumes.ts';
-import { probedPod } from '../../../src/k3s/backups/facts.ts';
-import type { ClaimPod } from '../../../src/k3s/volumes/claim-pods.ts';
+import { listedPod } from '../../../src/k3s/pods/listed-pod.ts';
+import type { Pod } from '../../../src/k3s/workloads/workload-state.ts';
 
 test.each([
   [{}, true, 60],
@@ -12,7 +12,7 @@ test.each([
   [{ startupProbe: { failureThreshold: 2 } }, false, 8.8],
   [{ startupProbe: { failureThreshold: 2 } }, true, 60],
 ])('a sidecar with %j (started: %s) may pause for %d s', (probes, started, limitS) => {
-  const pod = probedPod({
+  const pod = listedPod({
     metadata: { uid: 'u', name: 'db-0', namespace: 'shop' },
     spec: {
       nodeName: 'agent-1',
@@ -21,11 +21,11 @@ test.each([
     },
     status: { initContainerStatuses: [{ name: 'side', started }] },
   } as never);
-  expect(pod?.claims).toEqual(['shop/data']);
-  expect(pauseLimitS(pod ? [pod] : [])).toBeCloseTo(limitS);
+  expect(pod.writableClaims).toEqual(['shop/data']);
+  expect(pauseLimitS([pod])).toBeCloseTo(limitS);
 });
 
-test.each<[string, Partial<ClaimPod>, number]>([
+test.each<[string, Partial<Pod>, number]>([
   ['a pod that runs', {}, 0],
   ['one that has just started', { runsForS: 1 }, 1],
   ['one that ends', { isTerminating: true }, 1],
@@ -43,7 +43,7 @@ test.each<[string, Partial<ClaimPod>, number]>([
     runsForS: 9,
     ageS: 900,
     ...more,
-  } as ClaimPod;
+  } as Pod;
   expect(
     whyNotRunning([pod], { restored: ['a'], others: ['b'], missing: ['lost'], workloads: [workload] }),
   ).toHaveLength(reasons);

@@ -128,7 +128,11 @@ test('an existing namespace gets the level privileged only while it has none', a
 });
 
 test('the pods of a chart that do not start are named with their last event', async () => {
-  const podOf = (name: string, status: object) => ({ metadata: { name }, spec: { nodeName: 's1' }, status });
+  const podOf = (name: string, status: object) => ({
+    metadata: { namespace: 'shop', name },
+    spec: { nodeName: 's1' },
+    status,
+  });
   const served = {
     '/api/v1/namespaces/shop/pods': [
       podOf('hook', { phase: 'Succeeded' }),

@@ -2,16 +2,20 @@ import { describe, expect, test } from 'vitest';
 import { type ClusterWorkloads, clusterWorkloads } from '../../../src/k3s/health/facts/cluster-workloads.ts';
 import { notRunningIn } from '../../../src/k3s/health/not-running.ts';
 import { k3sNode } from '../../../src/k3s/node-view/node.ts';
+import { readyNodes } from '../../../src/k3s/pods/pod-verdict.ts';
 import { ApiFailure } from '../../../src/kubernetes/api-failure.ts';
 import { apiWith, readFrom, type Served } from '../../kubernetes/api-with.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
-import { ago, nowS, served } from './workload-objects.ts';
+import { ago, type Desired, nowS, ownedBy, served } from './workload-objects.ts';
 
 const empty: Served = Object.fromEntries(
   [
-    ...['deployments', 'statefulsets', 'daemonsets'].map((plural) => `/apis/apps/v1/${plural}`),
+    ...['deployments', 'statefulsets', 'daemonsets', 'replicasets'].map(
+      (plural) => `/apis/apps/v1/${plural}`,
+    ),
     ...['deployments', 'daemonsets'].map((plural) => `/apis/apps/v1/namespaces/kube-system/${plural}`),
-    ...['/api/v1/pods', '/api/v1/secrets', '/apis/batch/v1/cronjobs'],
+    ...['/api/v1/pods', '/api/v1/secrets', '/api/v1/replicationcontrollers'],
+    ...['/apis/batch/v1/cronjobs', '/apis/batch/v1/jobs', '/apis/policy/v1/poddisruptionbudgets'],
   ].map((path) => [path, []]),
 );
 
@@ -20,7 +24,7 @@ async function read(api: Parameters<typeof readFrom>[0], files = '', vars = {}) 
   return (await readFrom(api, fact, () => ({ stdout: files }))) as ClusterWorkloads;
 }
 
-const objectsIn = async (api: Parameters<typeof readFrom>[0]) => (await read(api)).objects;
+const verdictsOn = async (api: Parameters<typeof readFrom>[0]) => notRunningIn(await read(api), readyNodes);
 
 const pod = (name: string, status: object, metadata: object = {}) => ({
   metadata: { namespace: 'shop', name, creationTimestamp: ago(3600), ...metadata },
@@ -33,90 +37,106 @@ test('an API that does not answer has not said that there is nothing', async () 
   expect(await read(failing)).toEqual({ unavailable: 'no TLS handshake in time' });
 });
 
-test('healthy pods and the rest of a spec are left out', async () => {
-  const healthy = { phase: 'Running', conditions: [{ type: 'Ready', status: 'True' }] };
-  const objects = await objectsIn({
-    ...empty,
-    '/api/v1/pods': [
-      pod('unready', { phase: 'Running' }),
-      pod('healthy', healthy),
-      pod('restarted', { ...healthy, containerStatuses: [{ restartCount: 1 }] }),
-      pod('released', healthy, { annotations: { 'fleet.k3s/released-template-hash': '5d8f' } }),
-    ],
-  });
-  expect(objects.map(({ metadata }) => metadata.name)).toEqual(['unready', 'restarted', 'released']);
-  expect(objects[0]).toEqual(served('Pod', 'unready', { status: { phase: 'Running' }, isReleased: false }));
-  expect(objects[2]?.isReleased).toBe(true);
+test('the secrets in a spec are left out, and no event is read while all runs', async () => {
+  const healthy = pod('web', { phase: 'Running', conditions: [{ type: 'Ready', status: 'True' }] });
+  const api = apiWith({ ...empty, '/api/v1/pods': [healthy] }, nowS);
+  const workloads = await read(api);
+  expect(workloads.pods).toHaveLength(1);
+  expect(JSON.stringify(workloads)).not.toContain('secret');
+  expect(api.asked.join()).not.toContain('events');
 });
 
-test.each([
-  [5, undefined],
-  [60, 'no volume'],
-])('the event of a pod that is being created for %i s is %s', async (ageS, expected) => {
+test('events explain a pod that is being created, and a Job without a pod', async () => {
   const status = { containerStatuses: [{ state: { waiting: { reason: 'ContainerCreating' } } }] };
-  const event = {
-    involvedObject: { namespace: 'shop', name: 'web' },
-    lastTimestamp: ago(1),
-    type: 'Warning',
-    message: 'no volume',
-  };
-  const pods = [pod('web', status, { creationTimestamp: ago(ageS) })];
-  const [web] = await objectsIn(apiWith({ ...empty, '/api/v1/pods': pods, '/api/v1/events': [event] }, nowS));
-  expect(web?.lastEvent).toBe(expected);
+  const warning = { firstTimestamp: ago(70), lastTimestamp: ago(1), count: 5, type: 'Warning' };
+  const verdicts = await verdictsOn({
+    ...empty,
+    '/api/v1/pods': [pod('web', status)],
+    '/apis/batch/v1/jobs': [served('Job', 'seed', { ageS: 70 })],
+    '/api/v1/events?fieldSelector=involvedObject.kind=Pod': [
+      { ...warning, involvedObject: { kind: 'Pod', namespace: 'shop', name: 'web' }, message: 'no volume' },
+    ],
+    '/api/v1/events?fieldSelector=reason=FailedCreate': [
+      {
+        ...warning,
+        involvedObject: { kind: 'Job', uid: 'seed' },
+        reason: 'FailedCreate',
+        message: 'no account',
+      },
+    ],
+  });
+  expect(verdicts.map(({ reason }) => reason)).toEqual([
+    'its pods cannot be created: no account',
+    'it has not started: no volume',
+  ]);
 });
 
-describe('a CronJob', () => {
-  const job = (ageS: number, type?: string) => ({
-    metadata: {
-      name: `backup-${ageS}`,
-      creationTimestamp: ago(ageS),
-      ownerReferences: [{ kind: 'CronJob', uid: 'c' }],
-    },
-    status: {
-      conditions: type && [{ type, status: 'True', message: 'Job has reached the specified backoff limit' }],
-    },
+test('a workload that has just been scaled is read again', async () => {
+  const scaled = (observedGeneration: number) => [
+    served('Deployment', 'web', {
+      metadata: { generation: 2 },
+      spec: { replicas: 0 },
+      status: { observedGeneration },
+    }),
+  ];
+  const readings = [scaled(1), scaled(2)];
+  const api = Object.defineProperty({ ...empty }, '/apis/apps/v1/deployments', {
+    get: () => readings.shift(),
   });
-  const unsuccessful = { lastScheduleTime: ago(60), lastSuccessfulTime: ago(100) };
-  const failed = 'its latest run, the Job backup-60, has failed: Job has reached the specified backoff limit';
+  expect(await verdictsOn(api)).toEqual([]);
+});
 
-  test.each<[string, object, object, object[], string[]]>([
-    ['that has never run', {}, {}, [], []],
-    ['whose latest run has failed', {}, unsuccessful, [job(120, 'Complete'), job(60, 'Failed')], [failed]],
-    ['that runs again after a failure', {}, { active: [{}] }, [job(60, 'Failed'), job(1)], [failed]],
-    ['that has succeeded since', {}, {}, [job(120, 'Failed'), job(60, 'Complete')], []],
-    ['that was run by hand since', {}, unsuccessful, [job(60, 'Failed'), job(5, 'Complete')], []],
-    ['that keeps no successful Jobs', {}, { lastSuccessfulTime: ago(5) }, [job(60, 'Failed')], []],
-    ['that is suspended', { suspend: true }, unsuccessful, [job(60, 'Failed')], []],
-    [
-      'whose failed Job is deleted',
-      {},
-      unsuccessful,
-      [],
-      ['its latest run did not succeed, and the Job has been deleted'],
+describe('a budget that is not met', () => {
+  const labels = { app: 'db' };
+  const withBudget = (more: Served, budget: Desired = {}): Served => ({
+    ...empty,
+    '/apis/example.org/v1': {
+      resources: [{ name: 'clusters', kind: 'Cluster', namespaced: true, verbs: [] }],
+    },
+    '/apis/policy/v1/poddisruptionbudgets': [
+      served('PodDisruptionBudget', 'db-primary', {
+        ...{ metadata: ownedBy('Cluster', 'db'), spec: { selector: { matchLabels: labels } } },
+        ...{ status: { currentHealthy: 0, desiredHealthy: 1 }, ...budget },
+      }),
     ],
+    ...more,
+  });
+  const owner = (more: Desired) => ({
+    '/apis/example.org/v1/namespaces/shop/clusters/db': served('Cluster', 'db', more),
+  });
+  const ofOperator = (ageS: number, own: object = labels) => ({
+    '/api/v1/pods': [served('Pod', 'db-1', { ageS, metadata: { ...ownedBy('Cluster', 'db'), labels: own } })],
+  });
+  const job = served('Job', 'db-restore', { metadata: ownedBy('Cluster', 'db'), spec: { suspend: true } });
+  const atZero = served('StatefulSet', 'db', { spec: { replicas: 0, template: { metadata: { labels } } } });
+  const [failed, starting] = ['failed', 'starting'].map((state) => `PodDisruptionBudget ${state}`) as [
+    string,
+    string,
+  ];
+
+  test.each<[string, Served, ...string[]]>([
+    ['has failed if the pod of its operator is gone', withBudget(owner({ spec: { instances: 1 } })), failed],
+    ['also without an owner', withBudget({}, { metadata: {} }), failed],
     [
-      'whose Jobs are deleted at once',
-      { jobTemplate: { spec: { ttlSecondsAfterFinished: 0 } } },
-      unsuccessful,
-      [],
-      [],
+      'also if its owner cannot be read',
+      withBudget({ '/apis/example.org/v1': new ApiFailure('down') }),
+      failed,
     ],
-  ])('%s', async (_name, spec, status, jobs, reasons) => {
-    const cronJobs = [{ metadata: { namespace: 'shop', name: 'backup', uid: 'c' }, spec, status }];
-    const workloads = await read({
-      ...empty,
-      '/apis/batch/v1/cronjobs': cronJobs,
-      '/apis/batch/v1/jobs': jobs,
-    });
-    expect(notRunningIn(workloads, new Set())).toEqual(
-      reasons.map((reason) => ({
-        kind: 'CronJob',
-        namespace: 'shop',
-        name: 'backup',
-        reason,
-        isStarting: false,
-      })),
+    ['but only after a minute', withBudget({}, { unchangedS: 59 }), starting],
+    ['and not while a Job prepares the database', withBudget({ '/apis/batch/v1/jobs': [job] }), starting],
+    ['or a pod starts that it will cover', withBudget(ofOperator(90, {})), starting, 'Cluster starting'],
+    ['leaves a pod that exists to its own verdict', withBudget(ofOperator(900)), 'Cluster failed'],
+    [
+      'does not count for a hibernated database',
+      withBudget(owner({ metadata: { annotations: { 'cnpg.io/hibernation': 'on' } } })),
+    ],
+    ['or one without instances', withBudget(owner({ spec: { instances: 0 } }))],
+    ['or a workload at 0', withBudget({ '/apis/apps/v1/statefulsets': [atZero] })],
+  ])('%s', async (_what, objects, ...expected) => {
+    const states = (await verdictsOn(objects)).map(
+      ({ kind, isStarting }) => `${kind} ${isStarting ? 'starting' : 'failed'}`,
     );
+    expect(states.sort()).toEqual(expected.sort());
   });
 });
 
@@ -144,6 +164,11 @@ describe('an add-on without a Deployment', () => {
 
   test.each<[string, Served, object[]]>([
     ['coredns.yaml', {}, [{ name: 'coredns', reason: 'it is not installed yet', hasFailed: false }]],
+    [
+      'coredns.yaml\nold coredns.yaml',
+      {},
+      [{ reason: expect.stringContaining('has not installed'), hasFailed: true }],
+    ],
     ['coredns.yaml', applied, [{ reason: expect.stringContaining('was deleted'), hasFailed: true }]],
     ['traefik.yaml', chart, [{ reason: 'Helm is installing its chart', hasFailed: false }]],
     ['traefik.yaml', { ...chart, ...release }, [{ name: 'traefik', hasFailed: true }]],

@@ -12,7 +12,19 @@ describe('the schedule of k3s in the form of systemd and of cron', () => {
     ['TZ=Europe/Rome 0 1 * * *', ['OnCalendar=*-*-* 1:0:00 Europe/Rome'], undefined],
     ['@every 1h30m', ['OnActiveSec=5400', 'OnUnitActiveSec=5400'], undefined],
   ])('%s', (text, timer, crontab) => {
-    expect(cronSchedule(text)).toEqual({ timer, crontab });
+    expect(cronSchedule(text)).toMatchObject({ timer, crontab });
+  });
+
+  it.each([
+    ['* * * * *', 60],
+    ['10,20 * * * *', 3000],
+    ['0 20/2 * * ?', 22 * 3600],
+    ['5 3 * * mon-wed', 7 * 86_400],
+    ['@monthly', 62 * 86_400],
+    ['0 0 31 2 *', Infinity],
+    ['@every 1h30m', 5400],
+  ])('the runs of %s are at most %d s apart', (text, gapS) => {
+    expect(cronSchedule(text)?.longestGapS).toBe(gapS);
   });
 
   it.each([

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { NotRunning } from '../../../src/k3s/health/not-running.ts';
+import type { NotRunning } from '../../../src/k3s/health/finding.ts';
 import { healthOf } from '../../../src/k3s/status/health.ts';
 import type { NodeStatus } from '../../../src/k3s/status/node-status.ts';
 import type { ObservedCluster } from '../../../src/k3s/status/observe-cluster.ts';

@@ -1,11 +1,12 @@
 import { describe, expect, test } from 'vitest';
+import { listedPod } from '../../../src/k3s/pods/listed-pod.ts';
 import {
   type Candidate,
   chooseTargets,
   type LeavingVolume,
   type LiveSource,
 } from '../../../src/k3s/volumes/choose-targets.ts';
-import { type PodTemplate, scheduledPod } from '../../../src/k3s/volumes/claim-users.ts';
+import type { PodTemplate } from '../../../src/k3s/volumes/claim-users.ts';
 import { termsOf } from '../../../src/k3s/volumes/facts/volume-manifest.ts';
 import { listedNodes } from '../../../src/k3s/workloads/facts/listed-node.ts';
 import { volumeOn } from './objects.ts';
@@ -22,7 +23,7 @@ function pod(name: string, claims: string[], spec: object = {}, kind = 'Stateful
   const ownerReferences = kind === '' ? [] : [{ kind, name, controller: true }];
   const volumes = claims.map((claimName) => ({ persistentVolumeClaim: { claimName } }));
   const metadata = { namespace: 'shop', name, labels: { app: name }, ownerReferences };
-  return scheduledPod({ metadata, spec: { nodeName: 'old', volumes, ...spec } } as never);
+  return listedPod({ metadata, spec: { nodeName: 'old', volumes, ...spec } } as never);
 }
 
 interface Case {

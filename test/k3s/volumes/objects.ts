@@ -1,9 +1,9 @@
 /** Volumes, pods and records of a move, for tables. */
 import { readFileSync } from 'node:fs';
 import type { ClusterRecord, MoveRecord } from '../../../src/k3s/facts/cluster-record.ts';
-import type { ClaimPod } from '../../../src/k3s/volumes/claim-pods.ts';
 import type { ProvisionedVolume } from '../../../src/k3s/volumes/facts/pinned-volumes.ts';
 import { forNode, type VolumeManifest } from '../../../src/k3s/volumes/facts/volume-manifest.ts';
+import type { Pod } from '../../../src/k3s/workloads/workload-state.ts';
 
 /** As fleet has written it on a real k3s, in the phase `copied`. */
 export const recordText = readFileSync(new URL('volume-move-1.json', import.meta.url), 'utf8');
@@ -38,8 +38,8 @@ const pending = {
   reason: 'it cannot be scheduled',
   ageS: 1,
   runsForS: 0,
-} as ClaimPod;
-const placed = { ...pending, node: move.to.node, isOnReadyNode: true };
+} as Pod;
+const placed = { ...pending, node: move.to.node };
 const ready = { ...placed, hasStarted: true, isReady: true, isAvailable: true, reason: '', runsForS: 5 };
 
 export const pods = {
@@ -50,4 +50,4 @@ export const pods = {
   crashing: { ...placed, hasStarted: true, isCrashLooping: true, reason: 'it exits with 1' },
   justReady: { ...ready, runsForS: 1 },
   ready,
-} satisfies Record<string, ClaimPod>;
+} satisfies Record<string, Pod>;

@@ -53,8 +53,13 @@ describe('the gate waits for', () => {
       app([starting('a'), 'b'], { ...daemons, desired: 1, reported: 1 }),
       '1 of 2',
     ],
-    ['a pod that is Ready between two crashes', web, app([restarted('c', 1, 2), 'b']), 'after a crash'],
-    ['a pod on a node that has gone down', web, [down, ...web], 'its node is not Ready'],
+    [
+      'a pod that is Ready between two crashes',
+      web,
+      app([restarted('c', 1, 2), 'b']),
+      'it exits (1 restart)',
+    ],
+    ['a pod on a node that has gone down', web, [down, ...web], 'the node a is not ready'],
     [
       'a quota',
       web,

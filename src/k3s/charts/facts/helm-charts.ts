@@ -5,12 +5,13 @@ import {
   apiPath,
   type Condition,
   conditionOf,
+  lastWriteS,
   secondsOf,
 } from '../../../kubernetes/api-object.ts';
 import type { Api } from '../../../kubernetes/api-reader.ts';
 import { listEvidence } from '../../facts/deletion-evidence.ts';
 import { type CheckedObject, checkDeletion } from '../../facts/deletion-verdicts.ts';
-import { errorGraceS, startGraceS } from '../../facts/pod-trouble.ts';
+import { errorGraceS, startGraceS } from '../../pods/pod-verdict.ts';
 import { isAddonOfK3s } from '../../rules/addons.ts';
 import { hasFailed, retryReason } from '../chart-errors.ts';
 import { withDigest } from '../desired-chart.ts';
@@ -86,6 +87,7 @@ export function chartsPath(
 interface ListedChart extends Omit<HelmChart, keyof Progress | 'hasSucceeded'> {
   readonly progress: Progress | undefined;
   readonly deletedAt: string | undefined;
+  readonly changedAtS: number;
   /** False if its user has told k3s to leave it alone, or to store its release elsewhere. */
   readonly expectsRelease: boolean;
 }
@@ -120,10 +122,11 @@ export async function listCharts(api: Api): Promise<ChartListing> {
 }
 
 function listedChartOf({
-  metadata: { name, namespace = '', annotations = {}, creationTimestamp = '', deletionTimestamp },
+  metadata,
   spec = {},
   status,
 }: ApiObject<HelmChart['spec'], { readonly conditions?: readonly Condition[] }>): ListedChart {
+  const { name, namespace = '', annotations = {}, creationTimestamp = '', deletionTimestamp } = metadata;
   const chart = String(spec.chart ?? '');
   const addon = annotations['objectset.rio.cattle.io/owner-name'] ?? '';
   const progress = (): Progress | undefined => {
@@ -145,6 +148,7 @@ function listedChartOf({
     spec: withDigest(spec),
     progress: progress(),
     deletedAt: deletionTimestamp,
+    changedAtS: lastWriteS(metadata),
     expectsRelease: !(unmanagedAnnotation in annotations) && (spec.driver || 'secret') === 'secret',
   };
 }
@@ -154,34 +158,36 @@ export async function chartStates(
   api: Api,
   { charts, releases, pods }: ChartListing,
 ): Promise<readonly HelmChart[]> {
-  const states = charts.map(async ({ progress, deletedAt, expectsRelease, ...chart }): Promise<HelmChart> => {
-    const release = releases.get(`${chart.targetNamespace} ${chart.name}`);
-    const lacksVersion = chart.version === undefined && chart.chart !== '' && !chart.chart.endsWith('.tgz');
-    const [pod, others] = jobPods(pods, chart);
-    const [info, log] = await Promise.all([
-      release && (release.status === 'failed' || lacksVersion)
-        ? releaseInfo(api, release)
-        : ({} as ReleaseInfo),
-      helmError(api, pod),
-    ]);
-    const status = release?.status ?? '';
-    const error = (status === 'failed' && info.description) || log;
-    const ageS = (time: string): number => api.nowS() - (secondsOf(time) ?? api.nowS());
-    const isJobOver =
-      pod.phase === 'Succeeded'
-        ? ageS(pod.finishedAt) >= releaseLagS
-        : pod === noPod && ageS(chart.createdAt) >= errorGraceS;
-    return {
-      ...chart,
-      version: chart.version ?? info.version,
-      ...(progress ??
-        (release === undefined && isJobOver
-          ? await withoutRelease(api, chart, expectsRelease)
-          : jobProgress(chart.spec, { status, error }, pod, others))),
-      isOverdue: ageS(deletedAt ?? pod.createdAt) >= startGraceS,
-      hasSucceeded: release?.hasSucceeded === true,
-    };
-  });
+  const states = charts.map(
+    async ({ progress, deletedAt, changedAtS, expectsRelease, ...chart }): Promise<HelmChart> => {
+      const release = releases.get(`${chart.targetNamespace} ${chart.name}`);
+      const lacksVersion = chart.version === undefined && chart.chart !== '' && !chart.chart.endsWith('.tgz');
+      const [pod, others] = jobPods(pods, chart);
+      const [info, log] = await Promise.all([
+        release && (release.status === 'failed' || lacksVersion)
+          ? releaseInfo(api, release)
+          : ({} as ReleaseInfo),
+        helmError(api, pod),
+      ]);
+      const status = release?.status ?? '';
+      const error = (status === 'failed' && info.description) || log;
+      const ageS = (time: string): number => api.nowS() - (secondsOf(time) ?? api.nowS());
+      const isJobOver =
+        pod.phase === 'Succeeded'
+          ? api.nowS() - pod.attempt.toS >= releaseLagS
+          : pod === noPod && ageS(chart.createdAt) >= errorGraceS;
+      return {
+        ...chart,
+        version: chart.version ?? info.version,
+        ...(progress ??
+          (release === undefined && isJobOver
+            ? await withoutRelease(api, chart, expectsRelease)
+            : jobProgress(chart.spec, { status, error }, pod, others))),
+        isOverdue: api.nowS() - (secondsOf(deletedAt) ?? (pod.createdAtS || changedAtS)) >= startGraceS,
+        hasSucceeded: release?.hasSucceeded === true,
+      };
+    },
+  );
   return (await Promise.all(states)).sort((one, other) => (one.name < other.name ? -1 : 1));
 }
 
@@ -245,7 +251,7 @@ function jobPods(
   pods: readonly HelmPod[],
   { namespace, name }: Pick<HelmChart, 'namespace' | 'name'>,
 ): readonly [HelmPod, readonly HelmPod[]] {
-  const own = pods.filter((pod) => pod.namespace === namespace && pod.chart === name);
+  const own = pods.filter((pod) => pod.namespace === namespace && pod.labels[jobLabel] === name);
   const pod = own.find(isUnfinished) ?? own.find(({ phase }) => phase === 'Succeeded') ?? own[0];
   return [pod ?? noPod, pods.filter((other) => !own.includes(other))];
 }

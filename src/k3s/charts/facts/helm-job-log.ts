@@ -1,74 +1,57 @@
-import { apiPath, conditionOf, withQuery } from '../../../kubernetes/api-object.ts';
+import { apiPath, withQuery } from '../../../kubernetes/api-object.ts';
 import type { Api } from '../../../kubernetes/api-reader.ts';
-import { awaitsCreation } from '../../facts/pod-events.ts';
-import { type PodObject, passingConfigErrors } from '../../facts/pod-trouble.ts';
+import { type ListedPod, listedPod, podsIn } from '../../pods/listed-pod.ts';
+import { passingConfigErrors } from '../../pods/pod-verdict.ts';
 import type { HelmAttempts } from '../chart-errors.ts';
 import { emptyIfRefused } from './helm-releases.ts';
 
 /** Set by k3s on the jobs of a chart and their pods, and by fleet on its HelmCharts. */
 export const jobLabel = 'helmcharts.helm.cattle.io/chart';
 
-/** A pod in which k3s runs Helm. What it lacks is an empty string. */
-export interface HelmPod {
-  readonly namespace: string;
-  readonly name: string;
-  readonly chart: string;
-  readonly jobUid: string;
-  readonly phase: string;
-  readonly createdAt: string;
+/** A pod in which k3s runs Helm. */
+export interface HelmPod extends ListedPod {
   /** Its failed attempts; 0 once it has succeeded. */
   readonly failures: number;
   readonly isRunning: boolean;
-  readonly isCreating: boolean;
-  /** Of the last attempt that has ended. The API's timestamps sort as strings. */
-  readonly startedAt: string;
-  readonly finishedAt: string;
+  /** Of the last attempt that has ended, in seconds since 1970; 0 without one. */
+  readonly attempt: { readonly fromS: number; readonly toS: number };
   /** Whether the kubelet backs off, or reports an error. */
   readonly isStuck: boolean;
+  /** Empty without one. */
   readonly waitingMessage: string;
-  readonly unscheduled: string;
 }
 
-export function helmPodOf({ metadata, status = {} }: PodObject): HelmPod {
-  const { phase = '', conditions, containerStatuses = [] } = status;
+function helmPodOf(pod: ListedPod): HelmPod {
   const {
-    state: { waiting, running, terminated } = {},
-    lastState,
-    restartCount = 0,
-  } = containerStatuses[0] ?? {};
-  const ended = terminated ?? lastState?.terminated;
-  const hasFailed = phase !== 'Succeeded' && [terminated, lastState?.terminated].some((one) => one?.exitCode);
-  const isStuck =
-    /BackOff|Err/.test(waiting?.reason ?? '') && !passingConfigErrors.test(waiting?.message ?? '');
+    state,
+    reason = '',
+    message = '',
+    restarts = 0,
+    exit,
+  } = pod.containers.find(({ role }) => role === 'main') ?? {};
+  const isStuck = /BackOff|Err/.test(reason) && !passingConfigErrors.test(message);
+  const { atS = 0, ranForS = 0 } = exit ?? {};
   return {
-    namespace: metadata.namespace ?? '',
-    name: metadata.name,
-    chart: metadata.labels?.[jobLabel] ?? '',
-    jobUid: metadata.ownerReferences?.[0]?.uid ?? '',
-    phase,
-    createdAt: metadata.creationTimestamp ?? '',
+    ...pod,
     // The restart count rises only with the restart.
-    failures: hasFailed ? restartCount + (running === undefined ? 1 : 0) : 0,
-    isRunning: running !== undefined,
-    isCreating: awaitsCreation(status),
-    startedAt: ended?.startedAt ?? ended?.finishedAt ?? '',
-    finishedAt: ended?.finishedAt ?? '',
+    failures: pod.phase !== 'Succeeded' && exit?.code ? restarts + Number(state !== 'running') : 0,
+    isRunning: state === 'running',
+    attempt: { fromS: atS - ranForS, toS: atS },
     isStuck,
-    waitingMessage: waiting?.message || (isStuck && waiting?.reason) || '',
-    unscheduled: (phase === 'Pending' && conditionOf(conditions, 'PodScheduled')?.message) || '',
+    waitingMessage: message || (isStuck ? reason : ''),
   };
 }
 
 /** Stands for the pod of a job that has none. */
-export const noPod: HelmPod = helmPodOf({ metadata: { name: '', uid: '', resourceVersion: '' } });
+export const noPod: HelmPod = helmPodOf(listedPod({ metadata: { name: '', uid: '', resourceVersion: '' } }));
 
 /** @param namespace default: all */
-export function listHelmPods(
+export async function listHelmPods(
   api: Api,
   labelSelector: string,
   namespace?: string,
 ): Promise<readonly HelmPod[]> {
-  return api.list({ path: apiPath('v1', 'pods', { namespace, labelSelector }), pick: helmPodOf });
+  return (await api.list(podsIn({ namespace, labelSelector }))).map(helmPodOf);
 }
 
 export function isUnfinished({ phase }: HelmPod): boolean {
@@ -76,10 +59,10 @@ export function isUnfinished({ phase }: HelmPod): boolean {
 }
 
 /** @param others the pods of the other charts' jobs */
-export function attemptsOf({ failures, startedAt }: HelmPod, others: readonly HelmPod[]): HelmAttempts {
+export function attemptsOf({ failures, attempt }: HelmPod, others: readonly HelmPod[]): HelmAttempts {
   return {
     failures,
-    areOthersBusy: others.some((other) => isUnfinished(other) || other.finishedAt >= startedAt),
+    areOthersBusy: others.some((other) => isUnfinished(other) || other.attempt.toS >= attempt.fromS),
   };
 }
 

@@ -1,11 +1,12 @@
 import { promisify } from 'node:util';
 import { gunzip } from 'node:zlib';
+import { Secret } from '../../../core/secrets/secret.ts';
 import { ApiFailure } from '../../../kubernetes/api-failure.ts';
 import { type ApiObject, apiPath, parseJson, type StringMap } from '../../../kubernetes/api-object.ts';
 import type { Api } from '../../../kubernetes/api-reader.ts';
 
 /**
- * Helm stores each revision of a release in a Secret. Its data has values that may be secret, so it never leaves this file.
+ * Helm stores each revision of a release in a Secret. Its data has values that may be secret, so it leaves this file only as a `Secret`.
  * @see https://pkg.go.dev/helm.sh/helm/v4/pkg/release/v1#Release
  */
 
@@ -33,6 +34,7 @@ export interface ReleaseInfo {
 }
 
 interface StoredRelease {
+  readonly manifest?: string;
   readonly info?: { readonly description?: string };
   readonly chart?: { readonly metadata?: { readonly version?: string } };
 }
@@ -76,6 +78,12 @@ export async function releaseInfo(api: Api, release: Revision): Promise<ReleaseI
   const text = await releaseText(api, release).catch(emptyIfRefused);
   const { info, chart } = parseJson<StoredRelease>(text, {});
   return { description: info?.description?.trim(), version: chart?.metadata?.version };
+}
+
+/** The objects that Helm has applied, without hooks. Empty for a release that cannot be read. */
+export async function releaseManifest(api: Api, release: Revision): Promise<Secret> {
+  const text = await releaseText(api, release).catch(emptyIfRefused);
+  return new Secret(parseJson<StoredRelease>(text, {}).manifest ?? '');
 }
 
 /** The kinds of data that a release declares. Their order is a part of saved plans. @throws ApiFailure if it cannot be read */

@@ -1,7 +1,7 @@
 import type { ApiFact } from '../../../engine/fact.ts';
 import { type ApiObject, apiPath, type Condition, conditionOf } from '../../../kubernetes/api-object.ts';
 import type { Api } from '../../../kubernetes/api-reader.ts';
-import { lastEvents } from '../../facts/pod-events.ts';
+import { awaitsCreation, lastEventAmong, listEvents } from '../../pods/pod-events.ts';
 import type { HelmFailure } from '../chart-errors.ts';
 import { chartAnnotation, chartsPath, unmanagedAnnotation } from './helm-charts.ts';
 import { attemptsOf, type HelmPod, helmError, jobLabel, listHelmPods, noPod } from './helm-job-log.ts';
@@ -56,20 +56,20 @@ async function readHelmRun(api: Api, name: string, namespace: string): Promise<H
   const { pod } = job;
   const release = releases.get(`${namespace} ${name}`);
   const status = release?.status ?? '';
-  const [error, others, lastEvent] = await Promise.all([
+  const [error, others, events] = await Promise.all([
     release?.status === 'failed'
       ? releaseInfo(api, release).then(({ description }) => description)
       : helmError(api, pod),
     pod.failures > 0 ? listHelmPods(api, `${jobLabel},${jobLabel}!=${name}`) : [],
-    lastEvents(api, pod.isCreating, 'kube-system'),
+    awaitsCreation(pod) ? listEvents(api, 'involvedObject.kind=Pod', 'kube-system') : [],
   ]);
-  const podError = pod.isStuck && pod.failures === 0 ? pod.waitingMessage : pod.unscheduled;
+  const podError = pod.isStuck && pod.failures === 0 ? pod.waitingMessage : (pod.unscheduled ?? '');
   return {
     ...job,
     hasBegun: !job.isPaused && job.uid !== undefined && job.uid !== job.previousUid,
     status,
     hasHelmFailed: pod.failures > 0 || status === 'failed',
-    lastEvent: lastEvent(pod),
+    lastEvent: lastEventAmong(events)(pod),
     ...attemptsOf(pod, others),
     // The running attempt may succeed.
     ...(pod.isRunning ? { failures: 0 } : {}),
@@ -99,7 +99,7 @@ export async function readHelmJob(api: Api, name: string): Promise<HelmJob> {
     isComplete: job?.isComplete === true,
     hasPods: pods.length > 0,
     // The pod of a replaced job may still be there, with its old failure.
-    pod: pods.find(({ jobUid }) => jobUid === current?.uid) ?? noPod,
+    pod: pods.find(({ owner }) => owner.uid === current?.uid) ?? noPod,
   };
 }
 

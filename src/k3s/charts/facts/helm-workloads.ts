@@ -1,20 +1,14 @@
 import type { ApiFact } from '../../../engine/fact.ts';
-import { type ApiObject, apiPath, secondsOf } from '../../../kubernetes/api-object.ts';
-import { awaitsCreation, lastEvents } from '../../facts/pod-events.ts';
-import { type PodObject, type PodStatus, podTrouble } from '../../facts/pod-trouble.ts';
+import { type ApiObject, apiPath } from '../../../kubernetes/api-object.ts';
+import { podsIn } from '../../pods/listed-pod.ts';
+import { lastEvents } from '../../pods/pod-events.ts';
+import { judgePod, readyNodes } from '../../pods/pod-verdict.ts';
 import type { ObjectWithStatus } from '../../rules/object-readiness.ts';
 
 /** The Deployments, StatefulSets and DaemonSets of a release, or the API error. */
 export type HelmWorkloads =
   | { readonly workloads: readonly ObjectWithStatus[] }
   | { readonly unavailable: string };
-
-interface UnfinishedPod {
-  readonly name: string;
-  readonly nodeName: string;
-  readonly madeAtS: number;
-  readonly status: PodStatus;
-}
 
 /**
  * Helm labels its objects with `managed-by`, and records the release in annotations.
@@ -59,28 +53,19 @@ export function troubledPods(namespace: string): ApiFact<string> {
   return {
     key: `kubernetes:troubled-pods:${namespace}`,
     read: async (api) => {
-      const pods = await api.list({ path: apiPath('v1', 'pods', { namespace }), pick: unfinishedPodOf });
-      const lastEvent = await lastEvents(
-        api,
-        pods.some(({ status }) => awaitsCreation(status)),
-        namespace,
-      );
+      const pods = await api.list(podsIn({ namespace }));
+      const around = {
+        nowS: api.nowS(),
+        nodes: readyNodes,
+        lastEvent: await lastEvents(api, pods, namespace),
+      };
       const lines = pods.flatMap((pod) => {
-        const trouble = podTrouble(
-          { ...pod, lastEvent: lastEvent({ namespace, name: pod.name }) },
-          api.nowS(),
-        );
-        return trouble === undefined ? [] : `pod ${pod.name}: ${trouble.reason}`;
+        const { state, reason } = judgePod(pod, around);
+        return state === 'works' ? [] : `pod ${pod.name}: ${reason}`;
       });
       return lines.slice(0, 10).join('\n');
     },
     unavailable: () => '',
     volatile: true,
   };
-}
-
-function unfinishedPodOf({ metadata, spec, status = {} }: PodObject): UnfinishedPod | undefined {
-  if (status.phase === 'Succeeded') return undefined;
-  const madeAtS = secondsOf(metadata.creationTimestamp) ?? 0;
-  return { name: metadata.name, nodeName: spec?.nodeName ?? '', madeAtS, status };
 }

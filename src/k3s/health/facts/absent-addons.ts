@@ -3,7 +3,8 @@ import type { AskOnHost, Fact } from '../../../engine/fact.ts';
 import { type ApiObject, apiPath } from '../../../kubernetes/api-object.ts';
 import type { Api } from '../../../kubernetes/api-reader.ts';
 import { chartStates, listCharts } from '../../charts/facts/helm-charts.ts';
-import type { WorkloadObject } from './workload-objects.ts';
+import { startGraceS } from '../../pods/pod-verdict.ts';
+import type { Controller } from './controllers.ts';
 
 /** An add-on of k3s that has pods. */
 interface PackagedAddon {
@@ -48,23 +49,28 @@ export interface AbsentAddon {
   readonly hasFailed: boolean;
 }
 
-/** The names in `packagedAddons` that k3s deploys. */
+/** By their names in `packagedAddons`, the add-ons that k3s deploys, and whether it has had the time for that since it wrote their files. */
 export async function enabledAddons(
   { folder, disabled }: AddonSetup,
   onHost: AskOnHost,
-): Promise<readonly string[]> {
-  const files = await onHost(addonFiles(folder));
-  return Object.entries(packagedAddons).flatMap(([name, { file, component }]) =>
-    files.includes(file) && !disabled.includes(component) ? name : [],
+): Promise<EnabledAddons> {
+  const lines = await onHost(addonFiles(folder));
+  const enabled = Object.entries(packagedAddons).filter(
+    ([, { file, component }]) => lines.includes(file) && !disabled.includes(component),
   );
+  return new Map(enabled.map(([name, { file }]) => [name, lines.includes(`old ${file}`)]));
 }
 
+type EnabledAddons = ReadonlyMap<string, boolean>;
+
 function addonFiles(folder: string): Fact<readonly string[]> {
+  const files = Object.values(packagedAddons).map(({ file }) => file);
   return {
     key: `k3s:addon-files:${folder}`,
-    sh: sh`for file in ${Object.values(packagedAddons).map(({ file }) => file)}; do
+    sh: sh`for file in ${files}; do
   [ ! -e ${folder}/"$file" ] || [ -e ${folder}/"$file.skip" ] || echo "$file"
-done`,
+done
+cd ${folder} 2> /dev/null && find ${files} -mmin ${`+${startGraceS / 60}`} 2> /dev/null | sed 's/^/old /'; true`,
     parse: ({ stdout }) => stdout.split('\n'),
     volatile: true,
   };
@@ -73,19 +79,17 @@ done`,
 /** Needs no request while each add-on has its workload. */
 export async function absentAddons(
   api: Api,
-  enabled: readonly string[],
-  objects: readonly WorkloadObject[],
+  enabled: EnabledAddons,
+  controllers: readonly Controller[],
 ): Promise<readonly AbsentAddon[]> {
-  const absent = enabled.filter(
-    (name) =>
-      !objects.some(
-        ({ kind, metadata }) =>
-          kind !== 'Pod' && metadata.namespace === addonNamespace && metadata.name === name,
-      ),
+  const absent = [...enabled.keys()].filter(
+    (name) => !controllers.some((one) => one.namespace === addonNamespace && one.name === name),
   );
   const states = absent.map(async (name): Promise<readonly AbsentAddon[]> => {
     const { addon } = packagedAddons[name] ?? {};
     const pending = await (addon === undefined ? chartProgress(api, name) : manifestProgress(api, addon));
+    if (pending === notInstalled && enabled.get(name))
+      return [{ name, reason: 'k3s has not installed it; its log says why', hasFailed: true }];
     if (pending !== undefined) return [{ name, ...pending }];
     const remedy = addon === undefined ? `delete the Job helm-install-${name}` : 'run fleet restart';
     return (await hasWorkload(api, name))

@@ -97,7 +97,7 @@ function textOf(object: Named): string {
 }
 
 /** Kubernetes or an operator deletes these in time: a Job, a backup or a workflow with a TTL, an event, a request, a token. */
-function expires({ kind, spec, fields }: ManifestObject): boolean {
+export function expires({ kind, spec, fields }: ManifestObject): boolean {
   return (
     Object.keys(spec).some((key) => ['ttlSecondsAfterFinished', 'ttlStrategy'].includes(key)) ||
     (kind === 'Backup' && 'ttl' in spec) ||
@@ -124,7 +124,7 @@ function claimsOf({ kind, namespace, name, spec }: ManifestObject): readonly Nam
 }
 
 /** One list for each kind, of the objects that k3s has applied. An object that is not among them is requested by its name. */
-class ObjectFinder {
+export class ObjectFinder {
   readonly #discovery: Discovery;
   readonly #lists = new Map<string, Promise<ReadonlyMap<string, string>>>();
 

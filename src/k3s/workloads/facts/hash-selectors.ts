@@ -1,6 +1,6 @@
 import { templateHashLabel } from '../../drain/rules/released-pods.ts';
+import type { ListedPod } from '../../pods/listed-pod.ts';
 import { type LabelSelector, selects } from '../../rules/selectors.ts';
-import type { ListedPod } from './listed-pod.ts';
 import { labelsInSet, type PodIndex } from './pod-index.ts';
 
 /** A selector that names the label which a released pod loses. */

@@ -1,5 +1,6 @@
 import { apiPath, conditionOf } from '../../../kubernetes/api-object.ts';
 import type { Collection } from '../../../kubernetes/collection.ts';
+import { amountOf } from '../../../kubernetes/quantity.ts';
 import {
   cordonAnnotation,
   drainAnnotation,
@@ -55,11 +56,4 @@ function listedNode({ metadata, spec = {}, status = {} }: NodeObject): ListedNod
       pressure.map((type) => [type, conditionOf(conditions, type)?.message]),
     ),
   };
-}
-
-/** @see https://kubernetes.io/docs/reference/kubernetes-api/common-definitions/quantity/ */
-export function amountOf(quantity = '0'): number {
-  const [, prefix = ' ', binary] = /([mkKMGTPE])(i)?$/.exec(quantity) ?? [];
-  const power = prefix === 'm' ? -1 : ' KMGTPE'.indexOf(prefix.toUpperCase());
-  return Number.parseFloat(quantity) * (binary === undefined ? 1000 : 1024) ** power;
 }

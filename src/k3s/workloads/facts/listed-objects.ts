@@ -2,15 +2,18 @@ import {
   type ApiObject,
   apiPath,
   type Condition,
+  controllerOf,
   type Metadata,
+  type Owner,
   type StringMap,
 } from '../../../kubernetes/api-object.ts';
 import type { Collection } from '../../../kubernetes/collection.ts';
+import { isOfLonghorn } from '../../pods/end-pod.ts';
 import type { LabelSelector, NodeSelectorTerm } from '../../rules/selectors.ts';
 import type { Workload } from '../workload-state.ts';
 import { type HashSelector, hashSelectors } from './hash-selectors.ts';
 import { listedNodes } from './listed-node.ts';
-import { controllerOf, listedPods, type Owner } from './listed-pod.ts';
+import { listedPods } from './pod.ts';
 
 /** The collections from which the state of the workloads is made, and what fleet keeps of each object. */
 
@@ -138,8 +141,7 @@ function budget({
     readonly conditions?: readonly Condition[];
   }
 >): ListedBudget | undefined {
-  // Longhorn deletes and creates these during a drain.
-  if (metadata.name.startsWith('instance-manager-')) return undefined;
+  if (isOfLonghorn(metadata.name)) return undefined;
   return {
     ...controller('PodDisruptionBudget', metadata),
     desired: status.expectedPods ?? 0,

@@ -1,6 +1,7 @@
 import type { ApiFact } from '../../../engine/fact.ts';
+import type { ListedPod } from '../../pods/listed-pod.ts';
 import { type ListedNode, listedNodes } from './listed-node.ts';
-import { type ListedPod, listedPods } from './listed-pod.ts';
+import { listedPods } from './pod.ts';
 import { sandboxErrorIn, testPodEvents, testPodName } from './test-pod.ts';
 
 /** A Node and its pods. */

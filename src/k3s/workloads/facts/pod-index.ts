@@ -1,7 +1,7 @@
 import type { StringMap } from '../../../kubernetes/api-object.ts';
 import { templateHashLabel } from '../../drain/rules/released-pods.ts';
+import type { ListedPod } from '../../pods/listed-pod.ts';
 import type { LabelSelector } from '../../rules/selectors.ts';
-import type { ListedPod } from './listed-pod.ts';
 
 /** Narrows down the pods that a selector may select, so that a thousand selectors need not each be tried on all pods. */
 export class PodIndex {

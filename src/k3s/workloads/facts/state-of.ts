@@ -1,12 +1,12 @@
 import { groupBy } from '../../../core/grouping.ts';
 import type { StringMap } from '../../../kubernetes/api-object.ts';
-import type { LastEvent } from '../../facts/pod-events.ts';
+import { failureText, hasEnded, type ListedPod } from '../../pods/listed-pod.ts';
+import type { LastEvent } from '../../pods/pod-events.ts';
 import { selects } from '../../rules/selectors.ts';
 import type { Budget, Pod, PodHost, Workload, WorkloadState } from '../workload-state.ts';
 import { hashSelectors, podsTiedToHash } from './hash-selectors.ts';
 import type { ListedNode } from './listed-node.ts';
 import type { Controller, ListedBudget, ListedObjects, ListedSet } from './listed-objects.ts';
-import { failureText, hasEnded, type ListedPod } from './listed-pod.ts';
 import { podOf, type Surroundings } from './pod.ts';
 import { PodIndex } from './pod-index.ts';
 import { allowsSurge, forbidsSurge } from './surge-rules.ts';

@@ -2,7 +2,7 @@ import { globMatcher } from '../../../core/glob.ts';
 import type { ApiFact } from '../../../engine/fact.ts';
 import type { Api } from '../../../kubernetes/api-reader.ts';
 import type { Collection } from '../../../kubernetes/collection.ts';
-import { awaitsCreation, isSlowToStart, lastEvents } from '../../facts/pod-events.ts';
+import { lastEvents } from '../../pods/pod-events.ts';
 import type { WorkloadState } from '../workload-state.ts';
 import { type ListedObjects, workloadCollections } from './listed-objects.ts';
 import { longhornVolumes } from './longhorn.ts';
@@ -23,11 +23,7 @@ export function workloadsFact(exempt: readonly string[], withLonghorn: boolean):
         listObjects(api),
         withLonghorn ? longhornVolumes(api) : [],
       ]);
-      const nowS = api.nowS();
-      const isStuck = listed.pods.some(
-        ({ status, createdAtS }) => status && awaitsCreation(status) && isSlowToStart(createdAtS, nowS),
-      );
-      const state = stateOf(listed, nowS, await lastEvents(api, isStuck));
+      const state = stateOf(listed, api.nowS(), await lastEvents(api, listed.pods));
       return withoutExempt({ ...state, workloads: [...state.workloads, ...volumes] }, exempt);
     },
     unavailable: ({ message }) => ({ unavailable: message }),

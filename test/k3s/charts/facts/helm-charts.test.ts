@@ -28,7 +28,7 @@ test('the newest revision of a release says whether its chart is deployed', asyn
       reason: '',
       owner: 'fleet',
       isAwaited: false,
-      isOverdue: false,
+      isOverdue: true,
       createdAt: '2026-01-01T00:00:00Z',
       hasSucceeded: true,
       spec: chartObject().spec,

@@ -1,6 +1,7 @@
 import type { ApiFact } from '../../../../engine/fact.ts';
-import { type ApiObject, apiPath, type StringMap } from '../../../../kubernetes/api-object.ts';
+import { type ApiObject, apiPath } from '../../../../kubernetes/api-object.ts';
 import type { Api } from '../../../../kubernetes/api-reader.ts';
+import { type ListedPod, podsIn } from '../../../pods/listed-pod.ts';
 import { type LabelSelector, selects } from '../../../rules/selectors.ts';
 
 /** A ready endpoint of a Service. */
@@ -46,12 +47,6 @@ interface Policy {
   readonly ingress: readonly IngressRule[];
 }
 
-interface LabelledPod {
-  readonly namespace: string;
-  readonly name: string;
-  readonly labels: StringMap;
-}
-
 const dnsNamespace = 'kube-system';
 
 export function dnsEndpoints(api: Api): Promise<readonly Endpoint[]> {
@@ -81,11 +76,8 @@ export const excuses: ApiFact<Excuses | undefined> = {
       endpointsOf(api, 'default', 'kubernetes'),
       api.list({ path: apiPath('networking.k8s.io/v1', 'networkpolicies'), pick: policyOf }),
     ]);
-    const pods =
-      policies.length === 0
-        ? []
-        : await api.list({ path: apiPath('v1', 'pods'), pick: podOf, onlyMetadata: true });
-    const selecting = (pod: LabelledPod, type: string): readonly Policy[] =>
+    const pods = policies.length === 0 ? [] : await api.list({ ...podsIn(), onlyMetadata: true });
+    const selecting = (pod: ListedPod, type: string): readonly Policy[] =>
       policies.filter(
         (one) =>
           one.namespace === pod.namespace &&
@@ -124,8 +116,4 @@ function admitsAll({ from = [], ports = [] }: IngressRule, wanted: Protocol): bo
 function policyOf({ metadata: { namespace = '' }, spec = {} }: ApiObject<Partial<Policy>>): Policy {
   const { podSelector = {}, policyTypes = ['Ingress'], ingress = [] } = spec;
   return { namespace, podSelector, policyTypes, ingress };
-}
-
-function podOf({ metadata: { namespace = '', name, labels = {} } }: ApiObject): LabelledPod {
-  return { namespace, name, labels };
 }

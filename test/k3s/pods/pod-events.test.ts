@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { lastEvents } from '../../../src/k3s/facts/pod-events.ts';
+import { lastEventAmong, listEvents } from '../../../src/k3s/pods/pod-events.ts';
 import { ApiFailure } from '../../../src/kubernetes/api-failure.ts';
 import { apiWith } from '../../kubernetes/api-with.ts';
 import { app, eventsOf, readState, starting } from '../workloads/objects.ts';
@@ -32,7 +32,9 @@ it.each<[string, number, object[] | ApiFailure, string | undefined]>([
   ['nothing of an earlier pod', 2003, [sandbox], undefined],
   ['nothing if they cannot be listed', 2000, new ApiFailure('refused'), undefined],
 ])('the events show %s', async (_, year, events, expected) => {
-  const lastEvent = await lastEvents(apiWith({ '/api/v1/events': events }), true);
+  const lastEvent = lastEventAmong(
+    await listEvents(apiWith({ '/api/v1/events': events }), 'involvedObject.kind=Pod'),
+  );
   expect(lastEvent({ ...pod, createdAtS: Date.UTC(year) / 1000 })).toBe(expected);
 });
 
