@@ -11,7 +11,7 @@ export interface Impact {
   /** Only a change can have dangers. */
   readonly dangers?: readonly Danger[];
   readonly warnings?: readonly Notice[];
-  /** Only for a step that changes nothing: the first becomes its verdict, and the others are warnings. */
+  /** The first becomes the verdict of the step, and the others are warnings. */
   readonly refusals?: readonly Notice[];
   /** Values for the short plan. */
   readonly shortDiff?: readonly ShortDiff[];
@@ -24,7 +24,7 @@ export interface Impact {
 /** What all checks of a task have found, besides their warnings. */
 export type AssessedImpact = Required<Pick<Impact, 'dangers' | 'shortDiff' | 'localFiles'>>;
 
-/** Queries that run only after a step has decided, so that a run without changes does not pay for them. They cannot alter a change. */
+/** Queries that run only after a step has decided, so that a run without changes does not pay for them. They can refuse a change, but not alter it. */
 export interface ImpactCheck {
   readonly queries: Queries<Record<string, unknown>>;
   /** In a rolling play it is left out, because the source of the waves makes it once for all hosts. */

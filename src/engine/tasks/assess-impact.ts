@@ -1,5 +1,5 @@
 import type { AssessedImpact, Impact, ImpactCheck, Notice } from '../impact.ts';
-import { type AnyChange, type AnyPlan, type Refuse, refuseWith } from '../step.ts';
+import { type AnyPlan, refuseWith } from '../step.ts';
 import type { Decider } from './decide.ts';
 import type { ReadyTask } from './prepare.ts';
 import type { TaskReport } from './report.ts';
@@ -13,12 +13,11 @@ export class ImpactAssessor {
   ) {}
 
   /** Reports the warnings of a plan's checks, and adds their other findings to the plan. */
-  assessed(ready: ReadyTask, plan: AnyChange): Promise<AnyChange>;
-  assessed<Verdict extends AnyPlan>(ready: ReadyTask, plan: Verdict): Promise<Verdict | Refuse>;
   async assessed(ready: ReadyTask, plan: AnyPlan): Promise<AnyPlan> {
     if (plan.verdict === 'refuse' || plan.impact === undefined) return plan;
     const { dangers, shortDiff, localFiles, refusal } = await this.assess(ready, plan.impact);
-    if (plan.verdict !== 'change') return refusal === undefined ? plan : refuseWith(refusal);
+    if (refusal !== undefined) return refuseWith(refusal);
+    if (plan.verdict !== 'change') return plan;
     return {
       ...plan,
       dangers: [...(plan.dangers ?? []), ...dangers],

@@ -312,7 +312,9 @@ export class HostTasks {
     const decision = await this.#decider.decide(ready).catch(() => undefined);
     const change = decision?.plan.verdict === 'change' ? decision.plan : undefined;
     const checks = task.step.mayImpact?.(args, view) ?? change?.impact ?? [];
-    return { change, impact: await this.#assessor.assess(ready, checks) };
+    const { refusal, ...impact } = await this.#assessor.assess(ready, checks);
+    if (refusal !== undefined) this.report.warning(ready, refusal);
+    return { change, impact };
   }
 
   /** Queues a task. If the next one may depend on its result, the queue is run at once. */

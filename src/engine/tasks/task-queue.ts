@@ -114,9 +114,10 @@ export class TaskQueue {
     { queries = [], isSent = false }: { queries?: readonly Fact<unknown>[]; isSent?: boolean } = {},
   ): Promise<Decision<AnyChange> | TaskEnd> {
     try {
-      const { plan, guards } = await this.decider.decide(ready, { queries });
-      if (plan.verdict !== 'change') return await this.assessor.assessed(ready, plan);
-      return { plan: isSent ? await this.assessor.assessed(ready, plan) : plan, guards };
+      const { plan: decided, guards } = await this.decider.decide(ready, { queries });
+      const plan =
+        isSent || decided.verdict !== 'change' ? await this.assessor.assessed(ready, decided) : decided;
+      return plan.verdict === 'change' ? { plan, guards } : plan;
     } catch (thrown) {
       return { verdict: 'error', error: asHostError(thrown, this.host) };
     }

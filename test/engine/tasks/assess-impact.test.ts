@@ -17,6 +17,7 @@ async function risky(tasks: string, files: Record<string, string> = {}) {
   const [done, victim] = [join(where.folder, 'done'), join(where.folder, 'victim')];
   const second = impactCheck({ victim: ask(contentOf(victim)) }, ({ victim }) => ({
     dangers: [{ kind: 'removes', what: `lose ${victim.text}` }],
+    refusals: victim.text === 'vital' ? [{ code: 'VITAL' as ErrorCode, message: 'vital' }] : [],
   }));
   const impact = [
     impactCheck({}, () => ({ warnings: [{ code: 'RISKY' as ErrorCode, message: 'risky' }], next: [second] })),
@@ -60,6 +61,18 @@ test.each<[string, string, Record<string, string>]>([
   const dangers = only(events, 'task-finished').flatMap(({ dangers = [] }) => dangers);
   expect(dangers.map(({ what }) => what)).toEqual(['lose one', 'lose one']);
   expect(only(events, 'warning')).toHaveLength(2);
+});
+
+test.each(['- risky:', batched])('a check refuses the change of %j', async (tasks) => {
+  const { run, done } = await risky(tasks, { victim: 'vital' });
+  const codes = [await run.plan(), await run.apply()].map(({ failed }) => failed.get('a')?.code);
+  expect([codes, existsSync(done)]).toEqual([['VITAL', 'VITAL'], false]);
+});
+
+test('the refusal of a task that is known after apply is a warning', async () => {
+  const { run, events } = await risky('- undo:\n- risky:', { done: 'x', victim: 'vital' });
+  await run.plan();
+  expect(only(events, 'warning').map(({ code }) => code)).toEqual(['RISKY', 'VITAL']);
 });
 
 test('an approved run stops before an impact that its plan did not name', async () => {
