@@ -598,7 +598,7 @@ test('they are of every kind that containers can have', () => {
   // have faults of etcd. IPv6 matters only to clusters with IPv6 networks: ipv6.e2e.test.ts has one.
   const ofKernel = ['cgroup-v1', 'cgroups', 'fapolicyd', 'kernel', 'kernel-modules', 'selinux'];
   const others = [...ofKernel, 'etcd-data', 'etcd-space', 'init', 'ipv6', 'moved-server', 'product-uuid'];
-  // These are in advice.e2e.test.ts, host-requirements.e2e.test.ts and takes-effect.e2e.test.ts.
+  // These are in advice.e2e.test.ts, host-requirements.e2e.test.ts, takes-effect.e2e.test.ts and topologies.e2e.test.ts.
   const ofSettings = [
     'address',
     'binary-path',
@@ -607,6 +607,7 @@ test('they are of every kind that containers can have', () => {
     'kernel-parameters',
     'kmsg',
     'mount',
+    'other-role',
     'port-takeover',
     'program',
     'server-token',

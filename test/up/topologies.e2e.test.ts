@@ -123,6 +123,26 @@ test('one server keeps its data in SQLite; both agents join at the same time', a
   ca = await caOf('server-1');
 });
 
+test.each([
+  ['agent-1', 'k3s'],
+  ['server-1', 'k3s-agent'],
+])('a stray unit on %s is named, and its removal leaves nothing to change', variant, async (host, unit) => {
+  await inventory(['server-1'], ['agent-1', 'agent-2']);
+  await lab.cli.up();
+  const path = `/etc/systemd/system/${unit}.service`;
+  const text = '[Service]\nExecStart=/bin/sleep infinity\n[Install]\nWantedBy=multi-user.target';
+  await on(lab, host, `echo '${text}' > ${path}; systemctl enable --quiet --now ${unit}`);
+  let shown = '';
+  for (const command of [['check'], ['plan'], ['up', '--yes']]) {
+    const { stdout, stderr } = await lab.cli.run(command, { expect: 1 });
+    shown = (stdout + stderr).replace(/\s+/g, ' ');
+    expect(shown).toContain(`but it has ${path}`);
+    expect(shown).not.toMatch(/Remove k3s and|Delete the node/);
+  }
+  await on(lab, host, /`(sudo systemctl .*?)`/.exec(shown)?.[1]?.replaceAll('sudo ', '') ?? 'false');
+  await lab.cli.plan({ expect: 0 });
+});
+
 test('two more servers: the data is migrated to etcd, then they join one after the other; agents are not restarted', async () => {
   const before = await serviceStarts(lab, lab.nodes.node('agent-1'));
   await inventory(['server-1', 'server-2', 'server-3'], ['agent-1', 'agent-2']);

@@ -30,8 +30,10 @@ export interface Installation {
   readonly uninstaller: boolean;
   /** Whether an agent has the unit of old versions of k3s-ansible, perhaps beside the usual one. */
   readonly hasFormerUnit?: boolean;
-  /** Whether the unit of the other role exists, because a server becomes an agent or the reverse. */
+  /** Whether the unit of the other role exists, because the host changes its role or has a stray unit. */
   readonly otherRole: boolean;
+  /** The paths of those units or init scripts. */
+  readonly otherUnits?: readonly string[];
 }
 
 const mark = '--- fleet: next file ---';
@@ -73,6 +75,11 @@ ${printUnitFiles(unit)}`,
           ? parseEnvFile(envText.replace(/\n$/, ''))
           : shellAssignments(envText);
       const unitFiles = unitFilesIn(others);
+      const otherPath = manager === 'systemd' ? `${systemdFolder}/${other}.service` : `/etc/init.d/${other}`;
+      const otherUnits = [
+        ...(otherRole === 'yes' ? [otherPath] : []),
+        ...(role === 'server' && former === 'yes' ? [formerAgentUnit] : []),
+      ];
       return {
         manager,
         envPath,
@@ -86,7 +93,8 @@ ${printUnitFiles(unit)}`,
         envMode: envMode === 'none' ? undefined : envMode?.padStart(4, '0'),
         uninstaller: uninstaller === 'yes',
         hasFormerUnit: role === 'agent' && former === 'yes',
-        otherRole: otherRole === 'yes' || (role === 'server' && former === 'yes'),
+        otherRole: otherUnits.length > 0,
+        otherUnits,
       };
     },
   };

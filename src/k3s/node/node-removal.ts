@@ -15,12 +15,14 @@ const removalDeadlineMs = 180_000;
  * A finalizer of k3s keeps the Node until its etcd member is removed. A node that has rejoined since it was observed has a new uid, and is not
  * deleted. The server notes the deletion, which `k3s_removed_agents` repeats after a restore.
  * @param observed with a `version`, the Node must not have changed at all
+ * @param purpose the end of the line in a plan
  * @see https://docs.k3s.io/architecture#how-agent-node-registration-works
  */
 export function deleteNode(
   name: string,
   server: string,
   observed: Partial<ObservedObject> = {},
+  purpose = '',
 ): readonly [Action, ...Action[]] {
   const onServer = { host: server, deadlineMs: removalDeadlineMs };
   // The password is read before the Node is deleted: a later one belongs to a machine that joins.
@@ -41,8 +43,8 @@ export function deleteNode(
     recordRemoval(name, server, observed.createdAtS),
     {
       kind: 'request',
-      what: `delete the node ${name} and its node password`,
-      plural: `delete the nodes ${name} and their node passwords`,
+      what: `delete the node ${name} and its node password${purpose}`,
+      plural: `delete the nodes ${name} and their node passwords${purpose}`,
       subject: dangerSubject('node-and-password', name),
       host: server,
       writes: [

@@ -24,6 +24,7 @@ import { basicProgramsCheck } from './program-findings.ts';
 import { releaseChecks } from './release-findings.ts';
 import { requirementChecks } from './requirement-findings.ts';
 import { resourceChecks } from './resource-findings.ts';
+import { otherRoleCheck } from './role-findings.ts';
 import { selinuxCheck } from './selinux-findings.ts';
 import { serverTokenCheck } from './server-token-findings.ts';
 import { serviceChecks } from './service-findings.ts';
@@ -54,7 +55,14 @@ export const allChecks: CheckList = [
   podNetworkCheck,
   apiAccessCheck,
   serviceRouteCheck,
-  byHost(registrationCheck, basicProgramsCheck, serviceChecks, requirementChecks, kubeletChecks),
+  byHost(
+    registrationCheck,
+    basicProgramsCheck,
+    otherRoleCheck,
+    serviceChecks,
+    requirementChecks,
+    kubeletChecks,
+  ),
   chartCheck,
   byHost(releaseChecks),
   movedServerCheck,

@@ -2,7 +2,7 @@ import { amended } from '../../core/declare-error.ts';
 import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask, askEach, askStable } from '../../engine/fact.ts';
-import { change, type Plan, refuseWith, unchanged } from '../../engine/step.ts';
+import { change, type Plan, refuse, refuseWith, unchanged } from '../../engine/step.ts';
 import { drainBeforeDeletion } from '../drain/drain.ts';
 import { type InUse, inUse } from '../facts/in-use.ts';
 import { type Installation, installation } from '../facts/installation.ts';
@@ -18,6 +18,7 @@ import { whyNotOwnNode } from '../node/node-owner.ts';
 import { deleteNode, sameNode } from '../node/node-removal.ts';
 import type { ObservedNodes } from '../node/own-node.ts';
 import { nameToPin, pinNodeName } from '../node/registered-name.ts';
+import { otherRoleReason, unitsOfBothRoles } from '../node/role-units.ts';
 import { stopAction } from '../node/stop-action.ts';
 import { askConfigFiles, type ConfigFiles } from '../node-view/host-settings.ts';
 import { observedNodeName } from '../node-view/node.ts';
@@ -50,7 +51,7 @@ export const k3sOtherRoleStep = nodeStep<Observed>({
   nodeEffect: ['drain', 'restart'],
   k3s: { report: { partOf: 'wave' } },
   summary:
-    'The host is not a k3s node in its former role. If it was one, it is drained, its Node (and etcd member) is deleted, and k3s is uninstalled. Its local volumes and its node name stay. Refused if the cluster would lose its last server or its quorum.',
+    'The host is not a k3s node in its former role. If it was one, it is drained, its Node (and etcd member) is deleted, and k3s is uninstalled. Its local volumes and its node name stay. Refused if the host has the units of both roles, or if the cluster would lose its last server or its quorum.',
   does: 'uninstall k3s to change its role',
   look: (node, host) => ({
     there: askInstallation(node),
@@ -70,6 +71,9 @@ export const k3sOtherRoleStep = nodeStep<Observed>({
   plan(observed, node, host): Plan<Observed> {
     if (!observed.there.otherRole)
       return unchanged(`it is not a k3s ${node.role === 'server' ? 'agent' : 'server'}`);
+    const both = unitsOfBothRoles(node.role, observed.there);
+    if (both !== undefined) return refuse(both.message, both.fix);
+    const reason = otherRoleReason(node.role, observed.there);
     const becomes = node.role === 'server' ? 'a server' : 'an agent';
     const was = node.role === 'server' ? 'agent' : 'server';
     const name = observedNodeName(node, observed.hostName);
@@ -111,7 +115,7 @@ export const k3sOtherRoleStep = nodeStep<Observed>({
               rollout: newestRecord(observed.records.values())?.rollout,
             }),
             ...(stops ? [stopAction(unitName(was))] : []),
-            ...deleteNode(name, answering.server, sameNode(name, answering)),
+            ...deleteNode(name, answering.server, sameNode(name, answering), `, to join again as ${becomes}`),
           ]
         : [];
     const { traces } = observed;
@@ -126,12 +130,15 @@ export const k3sOtherRoleStep = nodeStep<Observed>({
       ...kubeletSwapFile(node),
     ];
     if (first === undefined) return unchanged(`nothing is left of the ${was}`);
-    return change(`it is a k3s ${was} and must become ${becomes}`, [first, ...rest], {
-      dangers: [uninstallDanger(traces, node.settings.k3sServerLocation)],
+    const uninstall = uninstallDanger(traces, node.settings.k3sServerLocation);
+    return change(`it must become ${becomes}: ${reason}`, [first, ...rest], {
+      dangers: [
+        { ...uninstall, what: `${uninstall.what}; this changes the role of ${host.name}: ${reason}` },
+      ],
       impact: runtime && [runtimeCheck(runtime)],
       touches: 'everything',
       after: {
-        there: { ...observed.there, otherRole: false },
+        there: { ...observed.there, otherRole: false, otherUnits: [] },
         service: { ...observed.service, state: 'absent', invocation: '', newerThanStart: [] },
         data: { ...emptied(observed.data), running: false },
         traces: noTraces,

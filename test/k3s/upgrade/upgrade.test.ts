@@ -574,12 +574,12 @@ describe('a backup before an upgrade', () => {
 });
 
 describe('a host with the other role', () => {
-  const leave = async (on: string, nodes: Nodes, others: readonly K3sNode[], otherRole = true) => {
+  const leave = async (on: string, nodes: Nodes, others: readonly K3sNode[], there = {}) => {
     const view = (await nodesOf(nodes))(on);
     const servers = (nodes.servers ?? []).filter((name) => name !== on);
     const observed = {
       records: new Map(),
-      there: { otherRole },
+      there: { otherRole: true, otherUnits: ['/etc/systemd/system/k3s.service'], ...there },
       former: plainInstallation,
       ...noConfigFiles,
       service: running,
@@ -606,8 +606,34 @@ describe('a host with the other role', () => {
     );
   });
 
+  it('gives the reason for its dangers', async () => {
+    const plan = await leave(
+      'a1',
+      { servers: ['s1', 's2'], agents: ['a1'] },
+      ['s1', 's2', 'a1'].map((name) => node(name)),
+    );
+    expect(plan).toMatchObject({
+      dangers: [
+        { what: expect.stringMatching(/role of a1: .* with the agents, but it has \S+\/k3s\.service/) },
+      ],
+    });
+    expect(actionsIn(plan).join()).toContain('its node password, to join again as an agent');
+  });
+
+  it('is refused if it has the unit of its own role too', async () => {
+    const plan = await leave('a1', { servers: ['s1'], agents: ['a1'] }, [node('s1'), agent('a1')], {
+      args: ['agent'],
+    });
+    expect(plan).toMatchObject({
+      verdict: 'refuse',
+      fix: expect.stringContaining('disable --now k3s.service'),
+    });
+  });
+
   it('is left alone if it already has its role', async () => {
-    expect((await leave('a1', { agents: ['a1'] }, [node('s1')], false)).verdict).toBe('unchanged');
+    expect((await leave('a1', { agents: ['a1'] }, [node('s1')], { otherRole: false })).verdict).toBe(
+      'unchanged',
+    );
   });
 
   it.each<[string, readonly K3sNode[]]>([
