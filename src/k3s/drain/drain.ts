@@ -145,7 +145,16 @@ function drainedWorkloads(view: K3sNodeView): ApiFact<WorkloadReading> {
   };
 }
 
-/** Drains a node before its Node is deleted, if its kubelet works, another node can take its pods, and `drain` is not off. */
+/** Whether its kubelet works, another node can take its pods, and `drain` is not off. */
+export function isDrainedBeforeDeletion(view: K3sNodeView, name: string, nodes: readonly K3sNode[]): boolean {
+  return (
+    view.settings.drain !== 'never' &&
+    nodes.some((node) => node.name === name && node.ready) &&
+    nodes.some((node) => node.name !== name && node.ready && !node.unschedulable)
+  );
+}
+
+/** Empty unless `isDrainedBeforeDeletion`. */
 export function drainBeforeDeletion(
   view: K3sNodeView,
   name: string,
@@ -153,8 +162,7 @@ export function drainBeforeDeletion(
   options: Omit<Drain, 'purpose' | 'server'>,
 ): readonly Action[] {
   const own = nodes.find((node) => node.name === name);
-  const canTake = nodes.some((node) => node.name !== name && node.ready && !node.unschedulable);
-  if (own?.ready !== true || !canTake || view.settings.drain === 'never') return [];
+  if (own === undefined || !isDrainedBeforeDeletion(view, name, nodes)) return [];
   return drainActions(view, own, { ...options, purpose: forRemoval, server });
 }
 

@@ -22,6 +22,7 @@ import { publicNetworkCheck } from './node-address-findings.ts';
 import { otherClusterCheck } from './other-cluster-findings.ts';
 import { portTakeoverCheck } from './port-findings.ts';
 import { allRetestsOf } from './retests.ts';
+import { roleChangeDrainCheck } from './role-change-drain.ts';
 import { queriesOf, runChecks } from './run-checks.ts';
 import { serverTokenCheck } from './server-token-findings.ts';
 import { overrideCheck } from './service-findings.ts';
@@ -93,7 +94,14 @@ export const k3sPreflightStep = nodeStep<Observed>({
           : `the checks found only problems that host preparation fixes: ${fixable}`,
       );
     }
-    return unchangedBut('the checks found no error', preflightWarnings({ findings: own }));
+    const changesRole =
+      hosts.some((one) => one.host === host.name && one.network.there?.otherRole) &&
+      !inputOf(host, 'reports_drift') &&
+      !replacesData(host);
+    return {
+      ...unchangedBut('the checks found no error', preflightWarnings({ findings: own })),
+      impact: changesRole ? [roleChangeDrainCheck(host)] : undefined,
+    };
   },
 });
 

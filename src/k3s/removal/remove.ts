@@ -27,6 +27,7 @@ import {
   removingAllServers,
   unreachableNodeReady,
 } from './error-codes.ts';
+import { requireEvictable } from './leaving-pods.ts';
 import { planVolumes, targetsOf, type VolumeOptions } from './leaving-volumes.ts';
 import { credentialsWarning, tokensWithoutNode } from './left-credentials.ts';
 import { type Observed, observe } from './observe.ts';
@@ -86,6 +87,7 @@ export async function removeNodes(
     options,
     context,
   );
+  await requireEvictable(loaded, { leaving, removedNodes, moves }, observed, context);
   for (const host of unreachable) {
     const node = observed.nodeNameOf(host);
     note(

@@ -4,6 +4,7 @@ import { askEach } from '../../engine/fact.ts';
 import type { ImpactCheck } from '../../engine/impact.ts';
 import { hostless } from '../../engine/phrase.ts';
 import { change, type HostView, type Plan, refuseWith, unchanged, unchangedBut } from '../../engine/step.ts';
+import { unlessBlocked } from '../drain/blocked-removal.ts';
 import { drainBeforeDeletion, drainImpact } from '../drain/drain.ts';
 import { type AgentToken, agentTokens, type TokensByServer } from '../facts/agent-tokens.ts';
 import { type NodeIdentity, nodeIdentity } from '../facts/node-identity.ts';
@@ -118,10 +119,12 @@ function removed(
   const isReady = (name: string): boolean => nodes.some((node) => node.name === name && node.ready);
   const actions: Action[] = leftTokens.flatMap((token) => deleteLeftToken(token, server));
   const impact: ImpactCheck[] = [];
+  const drained: string[] = [];
   for (const name of unmanaged.toSorted((a, b) => Number(isReady(a)) - Number(isReady(b)))) {
     const obstacle = whyNotRemoveNode(nodes, name);
     if (obstacle !== undefined) return refuseWith(obstacle);
     const draining = drainBeforeDeletion(view, name, { server, nodes }, { leaving: unmanaged });
+    if (draining.length > 0) drained.push(name);
     impact.push(...drainImpact(view, name, server, { leaving: unmanaged, drains: draining.length > 0 }));
     actions.push(...draining, ...deleteNode(name, server, sameNode(name, answering)));
     nodes = nodes.filter((node) => node.name !== name);
@@ -132,7 +135,10 @@ function removed(
   const names = [...unmanaged, ...new Set(leftTokens.map(({ node }) => node))];
   return change(`missing from the inventory: ${names.join(', ')}`, [first, ...rest], {
     warning: credentialsWarning(names, observed.tokens.get(server) ?? []),
-    impact: [...impact, strandedVolumes(unmanaged, answering)],
+    impact: unlessBlocked(view, server, { leaving: unmanaged, drained }, [
+      ...impact,
+      strandedVolumes(unmanaged, answering),
+    ]),
     after: { nodes: remaining },
   });
 }

@@ -180,13 +180,20 @@ export const moveStopped = declareError('VOLUME_MOVE_STOPPED', {
   example: { reason: 'the PersistentVolume pvc-1f0c was changed meanwhile' },
 });
 
+/** Another target does not help then. The reason has passed through a playbook, so only its text is known. */
+function isRefusedEviction(reason: string): boolean {
+  return /disruption ?budget/i.test(reason);
+}
+
 export const moveUndone = declareError('VOLUME_NOT_MOVED', {
   explanation: 'The move of a local volume has failed, and its host stays in the cluster.',
   message: ({ move, reason, isBack }: { move: MovedVolumes; reason: string; isBack: boolean }) =>
     `the move of ${moveText(move)} has failed${isBack ? `, and ${move.from.host} keeps the data and stays in the cluster` : ''}${reason && `: ${reason}`}`,
-  fix: 'Fix the reported cause and run again, or name another node with --volumes-to.',
+  fix: ({ reason }) =>
+    `Fix the reported cause and run again, or ${isRefusedEviction(reason) ? 'add -e drain=false, which deletes the pods instead of evicting them' : 'name another node with --volumes-to'}.`,
   library: {
-    fix: 'Fix the reported cause and call removeNodes again, or name another node in the option volumesTo.',
+    fix: ({ reason }) =>
+      `Fix the reported cause and call removeNodes again, or ${isRefusedEviction(reason) ? 'set drain: false, which deletes the pods instead of evicting them' : 'name another node in the option volumesTo'}.`,
   },
   example: {
     move: exampleMove,

@@ -259,8 +259,38 @@ export const budgetBlocksDrain = declareError('BUDGET_BLOCKS_DRAIN', {
 });
 
 export const evictionRefused = declareError('EVICTION_REFUSED', {
-  explanation: 'A pod cannot be evicted, and waiting does not change that. The drain has stopped.',
+  explanation:
+    'A pod cannot be evicted, and waiting does not change that. The drain has stopped, or a removal or a change of role was refused before it.',
   ...obstacleWording,
+});
+
+const removalAdvice: Readonly<Record<EvictionObstacle['cause'], string>> = {
+  ...evictionAdvice,
+  tight: 'Relax the budget, or add a replica on another node if that leaves the budget a pod to spare.',
+  tied: 'Relax the budget.',
+  other: 'Remove the cause that the API names.',
+};
+
+function removalFix(obstacles: readonly EvictionObstacle[], skipDrain: string): string {
+  const advice = new Set(obstacles.map(({ cause }) => removalAdvice[cause]));
+  return `${[...advice].join(' ')} To accept the downtime instead, ${skipDrain}: fleet then drains no node and ignores all budgets, but still moves the local volumes of a host that it removes.`;
+}
+
+export const removalBlocked = evictionRefused.variant({
+  message: ({ obstacles }: { obstacles: readonly EvictionObstacle[] }) =>
+    obstacles.map(obstacleWording.message).join('\n'),
+  fix: ({ obstacles }) => removalFix(obstacles, 'add -e drain=false'),
+  library: { fix: ({ obstacles }) => removalFix(obstacles, 'set drain: false') },
+  example: {
+    obstacles: [
+      {
+        cause: 'tight',
+        budgets: ['shop/db-primary'],
+        nodes: ['node1'],
+        reason: 'it covers 1 pod and requires 1 healthy, so it never allows the eviction of db-1',
+      },
+    ],
+  },
 });
 
 export const baselineUnreadable = declareError('BASELINE_UNREADABLE', {

@@ -209,14 +209,25 @@ describe.skipIf(controlPlaneNeeds() !== undefined || realReleases() !== undefine
         metadata: { name: 'db' },
         spec: { minAvailable: 1, selector: { matchLabels: { app: 'db' } } },
       };
-      await api.send('POST', '/apis/policy/v1/namespaces/default/poddisruptionbudgets', budget);
+      const budgets = '/apis/policy/v1/namespaces/default/poddisruptionbudgets';
+      await api.send('POST', budgets, budget);
+      const healthy = async () => (await api.send('GET', `${budgets}/db`)).status.currentHealthy;
+      await expect.poll(healthy, slowly).toBe(1);
+      expect(said(await remove('agent-1'))).toMatch(/EVICTION_REFUSED.*default\/db blocks/s);
+      // A second pod, which fleet expects to become ready.
+      await api.send('POST', pods, {
+        metadata: { name: 'late', labels: { app: 'db' } },
+        spec: { containers, nodeSelector: { absent: 'true' } },
+      });
       // As after a move by hand.
       const annotate = (node: string) =>
         api.send('PATCH', '/api/v1/persistentvolumes/pvc-data', {
           metadata: { annotations: { 'local.path.provisioner/selected-node': node } },
         });
       await annotate('former');
-      expect(said(await remove('agent-1'))).toMatch(/^VOLUME_NOT_MOVED: .*disruption budget/s);
+      const undone = await remove('agent-1');
+      expect(said(undone)).toMatch(/^VOLUME_NOT_MOVED: .*disruption budget/s);
+      expect(errorsOf(undone)[0]?.fix).toContain('-e drain=false');
       await annotate('agent-1');
       expect([await expectWhole(), (await api.send('GET', `${pods}/db-0`)).metadata.uid]).toEqual([
         'agent-1',

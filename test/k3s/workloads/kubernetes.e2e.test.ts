@@ -585,26 +585,25 @@ describe.skipIf(needs !== undefined || realReleases() !== undefined)(
       await expect.poll(() => kubelets.serving('with-job'), slowly).toBe(3);
       kubelets.arm();
       const serving = new Map(kubelets.fewest);
-      for (const command of [
-        ['reboot', '--limit', agents.join()],
-        ['remove', 'agent-1'],
-      ]) {
-        const before = (await api.auditedRequests()).length;
-        const { events } = await lab.cli.run([...command, '--check', '--output', 'json'], { expect: 2 });
-        const warnings = ofKind(events, 'warning').filter(({ code }) => code === 'BUDGET_BLOCKS_DRAIN');
-        expect(warnings.map(({ message, fix }) => `${message} ${fix}`).sort()).toEqual(
-          [
-            /default\/crashing blocks.*pod crashing-\S+ is not ready.*"Cannot evict pod.*repair or delete.*unhealthyPodEvictionPolicy/,
-            /default\/tied blocks the drain of agent-1.*can run on no other node/,
-            /default\/with-job blocks.*SyncFailed: jobs.batch does not implement the scale subresource/,
-            /default\/second and default\/twice block.*"This pod has more than one PodDisruptionBudget/,
-          ].map((text) => expect.stringMatching(text)),
-        );
-        const evictions = (await api.auditedRequests())
-          .slice(before)
-          .filter((url) => url.includes('/eviction'));
-        expect(evictions).toEqual(Array(6).fill(expect.stringContaining('dryRun=All')));
-      }
+      const before = (await api.auditedRequests()).length;
+      const plan = ['reboot', '--limit', agents.join(), '--check', '--output', 'json'];
+      const { events } = await lab.cli.run(plan, { expect: 2 });
+      const warnings = ofKind(events, 'warning').filter(({ code }) => code === 'BUDGET_BLOCKS_DRAIN');
+      expect(warnings.map(({ message, fix }) => `${message} ${fix}`).sort()).toEqual(
+        [
+          /default\/crashing blocks.*pod crashing-\S+ is not ready.*"Cannot evict pod.*repair or delete.*unhealthyPodEvictionPolicy/,
+          /default\/tied blocks the drain of agent-1.*can run on no other node/,
+          /default\/with-job blocks.*SyncFailed: jobs.batch does not implement the scale subresource/,
+          /default\/second and default\/twice block.*"This pod has more than one PodDisruptionBudget/,
+        ].map((text) => expect.stringMatching(text)),
+      );
+      const { stderr } = await lab.cli.run(['remove', 'agent-1', '--yes'], { expect: 1 });
+      for (const name of ['crashing', 'tied', 'with-job', 'twice'])
+        expect(stderr).toContain(`default/${name} block`);
+      const evictions = (await api.auditedRequests())
+        .slice(before)
+        .filter((url) => url.includes('/eviction'));
+      expect(evictions).toEqual(Array(12).fill(expect.stringContaining('dryRun=All')));
       for (const name of ['crashing', 'second', 'with-job', 'tied']) {
         expect(errorsOf(await reboot({ workload_timeout: 1 }, ['agent-1']))).toMatchObject([
           { code: 'EVICTION_REFUSED', host: 'agent-1', message: expect.stringContaining(`default/${name} `) },
