@@ -301,7 +301,10 @@ export const eventSchemas = [
       Type.Boolean({ description: 'It failed inside of a block whose `rescue` runs next.' }),
     ),
     error: Type.Optional(errorSchema),
-    durationMs,
+    durationMs: Type.Number({
+      description:
+        'Milliseconds that this task took, without the time that it waited for other tasks. Tasks that are sent together report their ends together, so `at` may be later than the end.',
+    }),
   }),
   event('message', 'A message of a playbook (`debug`), or of an upload that takes another way.', {
     ...task,

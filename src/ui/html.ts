@@ -11,7 +11,7 @@ import { createPalette } from './color.ts';
 import { diffView } from './diff-view.ts';
 import { htmlStyle } from './html-style.ts';
 import { isConsequence, sortProblems } from './problem-view.ts';
-import type { StampedEventOf } from './renderer.ts';
+import { type StampedEventOf, taskKey } from './renderer.ts';
 
 type TaskEnd = StampedEventOf<'task-finished'>;
 
@@ -157,16 +157,21 @@ function timelineSection(events: readonly StampedEvent[]): string {
   const add = (host: string, bar: Bar): void => {
     kept(bars, host, () => []).push(bar);
   };
+  // The tasks of one batch report their ends together, but run one after the other.
+  const starts = new Map<string, number>();
   for (const event of events) {
     const at = Date.parse(event.at);
+    if (event.kind === 'task-started') kept(starts, taskKey(event), () => at);
     if (event.kind === 'host-connected') {
       add(event.host, { from: at - event.durationMs, to: at, kind: 'connect', text: 'connecting' });
     }
+    if (event.kind !== 'task-finished') continue;
+    const { status, durationMs } = event;
+    const from = Math.min(starts.get(taskKey(event)) ?? at, at - durationMs);
+    starts.delete(taskKey(event));
     // Tasks that took no time and changed nothing are left out.
-    if (event.kind === 'task-finished' && !(event.durationMs < 1 && event.status === 'unchanged')) {
-      if (event.status === 'skipped') continue;
-      add(event.host, { from: at - event.durationMs, to: at, kind: event.status, text: taskTitle(event) });
-    }
+    if (status === 'skipped' || (status === 'unchanged' && durationMs < 1)) continue;
+    add(event.host, { from, to: from + durationMs, kind: status, text: taskTitle(event) });
   }
   if (bars.size === 0) return '';
   const percent = (ms: number): string => `${((100 * ms) / (end - start)).toFixed(3)}%`;

@@ -53,6 +53,20 @@ describe('the HTML report', () => {
     expect(html).not.toMatch(/title="[^"]*"[^\s>]/);
   });
 
+  test('places each task of a batch at the time when it ran', () => {
+    const named = (task: string) => ({ play: 'p', host: 'a', task, step: 'shell', because: '' });
+    const html = htmlReport(
+      stamp([
+        [0, { kind: 'task-started', ...named('first') }],
+        [2, { kind: 'task-started', ...named('second') }],
+        [9, { kind: 'task-finished', ...named('first'), status: 'changed', durationMs: 2000 }],
+        [9, { kind: 'task-finished', ...named('second'), status: 'changed', durationMs: 7000 }],
+      ]),
+    );
+    expect(html).toContain('first: changed, 2.0s, at 0.0s');
+    expect(html).toContain('second: changed, 7.0s, at 2.0s');
+  });
+
   test('shows an incomplete journal', () => {
     expect(htmlReport(recordedRun.slice(0, 9))).toContain('broken off');
     expect(htmlReport([])).toContain('broken off');

@@ -31,7 +31,7 @@ export interface Outcome {
   /** The step's facts right after its actions, by key. */
   readonly observed: ReadonlyMap<string, Known>;
   readonly error?: FleetError;
-  /** When its last script ended, in ms since the epoch. */
+  /** When its last action ended, in ms since the epoch. */
   readonly endedAt?: number;
 }
 
@@ -173,6 +173,7 @@ class BatchExecution {
       await performAlone(alone, task, this.performContext, one.observed, (answer) => {
         one.answers[index] = answer;
       }).catch((thrown) => this.#fail(one, thrown));
+      one.endedAt = Date.now();
       if (this.#stop !== undefined) return;
     }
   }
@@ -340,6 +341,7 @@ class BatchExecution {
   }
 
   #fail(of: ChangeInProgress, thrown: unknown): void {
+    of.endedAt = Date.now();
     this.#stop ??= { of, error: asHostError(thrown, this.performContext.session.host) };
   }
 }

@@ -99,7 +99,11 @@ export class Applier {
       queries,
       { session, hosts, signal, locks, control, beforeChange, promptInput, oneByOne },
     );
-    for (const [index, outcome] of outcomes.entries()) this.#warn(changes[index] as TaskChange, outcome);
+    for (const [index, outcome] of outcomes.entries()) {
+      const pending = changes[index] as TaskChange;
+      pending.ready.endedAt = outcome.endedAt;
+      this.#warn(pending, outcome);
+    }
     return outcomes;
   }
 
@@ -125,7 +129,7 @@ export class Applier {
       report: {
         started: () => {
           if (change.warning !== undefined) report.warning(ready, change.warning);
-          ready.startedAt = Date.now();
+          ready.actedAt ??= Date.now();
           report.started(ready, change);
         },
         waiting: (what, reason, deadlineMs) => {

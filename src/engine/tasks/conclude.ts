@@ -123,8 +123,9 @@ export class Conclusions {
 
   /** The change was made, or it failed. */
   applied({ ready, change }: TaskChange, outcome: Outcome): TaskResult | typeof again {
-    const { error, answers, endedAt = Date.now() } = outcome;
-    const times = { start: new Date(ready.startedAt ?? endedAt), end: new Date(endedAt) };
+    const { error, answers } = outcome;
+    const { endedAt = Date.now(), actedAt = endedAt } = ready;
+    const times = { start: new Date(actedAt), end: new Date(endedAt) };
     // A command that fails has run, and Ansible counts it as a change.
     const changed = change.changesNothing !== true && (error === undefined || change.imperative === true);
     const result = resultOf(ready, change, { changed, ...change.result?.(answers, times) });

@@ -70,7 +70,14 @@ export class HostTasks {
     this.#decider = new Decider(context, host);
     this.#assessor = new ImpactAssessor(this.#decider, this.report, play.strategy === 'rolling');
     const applier = new Applier(context, host.name, this.#decider, this.report);
-    this.#queue = new TaskQueue(host.name, this.#decider, this.#assessor, applier, context.signal);
+    this.#queue = new TaskQueue(
+      host.name,
+      this.#decider,
+      this.#assessor,
+      applier,
+      this.report,
+      context.signal,
+    );
     this.#oneByOne =
       context.oneByOne && new OneByOne(host.name, this.#decider, this.#assessor, applier, context.signal);
   }

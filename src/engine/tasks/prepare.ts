@@ -23,8 +23,12 @@ export interface NamedTask {
   readonly loopItem?: LoopItem;
   /** The secrets in its arguments. The task's output may repeat them, however short or common they are. */
   readonly secrets?: readonly Secret[];
-  /** In ms since the epoch. */
-  startedAt?: number;
+  /** When its first attempt was prepared, in ms since the epoch. It may wait in the queue after that. */
+  readonly startedAt?: number;
+  /** When the first action of its change began, in ms since the epoch. */
+  actedAt?: number;
+  /** When the last action of its change ended. The report follows only after the whole batch. */
+  endedAt?: number;
   /** What its change has done, if only the run could tell. */
   did?: string;
 }

@@ -51,6 +51,9 @@ export const hiddenText = 'hidden by no_log';
 
 /** Sends the events of one host's tasks, and counts how they ended. With `no_log` the events carry no details. */
 export class TaskReport {
+  /** When the host last turned to another task, in ms since the epoch. */
+  #turnAt = 0;
+
   constructor(
     private readonly context: RunContext,
     private readonly play: Play,
@@ -78,6 +81,23 @@ export class TaskReport {
   ): ChangeSummary | undefined {
     const change = planned !== undefined && did !== undefined ? { ...planned, does: [did] } : planned;
     return task.noLog ? undefined : this.context.summarize?.({ task, args, change });
+  }
+
+  /** The time until now belongs to none of the tasks that are still queued. */
+  nextTurn(): void {
+    this.#turnAt = Date.now();
+  }
+
+  #durationMs({
+    startedAt,
+    actedAt,
+    endedAt,
+    attempt = 1,
+  }: NamedTask & { readonly attempt?: number }): number {
+    if (startedAt === undefined) return 0;
+    // A task with `until` never waits in the queue, and all of its attempts count.
+    const from = attempt > 1 ? startedAt : (actedAt ?? Math.max(startedAt, this.#turnAt));
+    return Math.max(0, (endedAt ?? Date.now()) - from);
   }
 
   started(named: NamedTask, change: AnyChange): void {
@@ -145,7 +165,8 @@ export class TaskReport {
   finished(named: NamedTask, status: TaskStatus, because: string, ending: Ending = {}): void {
     this.context.running.delete(this.#runningName(named));
     this.state.counts[counters[status]] += 1;
-    const { task, startedAt, secrets = [] } = named;
+    const durationMs = this.#durationMs(named);
+    const { task, secrets = [] } = named;
     const { change, error, output, knownAfterApply, rescued } = ending;
     const hide = (text: string, origin: Origin): string => maskSecretArguments(text, secrets, origin);
     const data = dataDeletedBy((change ?? ending.presumed?.change)?.actions ?? []);
@@ -179,12 +200,13 @@ export class TaskReport {
       localFiles:
         files.length === 0 ? undefined : files.map((path) => (task.noLog ? hiddenText : hide(path, 'own'))),
       status,
-      durationMs: startedAt === undefined ? 0 : Date.now() - startedAt,
+      durationMs,
       knownAfterApply,
       dangers: shownDangers(ending, named),
       ...(change && this.context.digests && changeDigests(this.context.digests, named, change)),
       rescued,
     });
+    this.nextTurn();
   }
 
   #localFiles({ task }: NamedTask, { presumed, change = presumed?.change }: Ending): readonly string[] {

@@ -11,6 +11,7 @@ import type { ImpactAssessor } from './assess-impact.ts';
 import type { Decider, Decision } from './decide.ts';
 import { type NextBatch, nextBatch } from './next-batch.ts';
 import type { ReadyTask } from './prepare.ts';
+import type { TaskReport } from './report.ts';
 
 /** The minimum number of predicted changes, even after a failed guard: they cost less than the round trip that they may save. */
 const minChanges = 4;
@@ -53,6 +54,7 @@ export class TaskQueue {
     private readonly decider: Decider,
     private readonly assessor: ImpactAssessor,
     private readonly applier: Applier,
+    private readonly report: TaskReport,
     private readonly signal: AbortSignal,
   ) {}
 
@@ -76,6 +78,7 @@ export class TaskQueue {
 
   /** Runs all queued tasks. After a failure that ends the host's tasks, the rest is dropped. */
   async flush(): Promise<void> {
+    if (!this.isEmpty) this.report.nextTurn();
     try {
       for (let [next] = this.#entries; next !== undefined; [next] = this.#entries) {
         if ('ready' in next) await this.#advance(next);
@@ -147,6 +150,7 @@ export class TaskQueue {
     const isWhole = outcomes.length === pending.length;
     this.#maxChanges = isWhole ? 2 * this.#maxChanges : Math.max(minChanges, outcomes.length);
     for (const { ready, guards } of pending.slice(outcomes.length)) this.decider.distrust(ready, guards);
+    this.report.nextTurn();
     this.#endAll(ends);
   }
 
