@@ -185,6 +185,57 @@ describe.skipIf(!isRoot)('fleet run', () => {
     expect(fleet(['run', ...local, 'a', '--', "printf 'x\\033[31my\\n'"]).out).toBe('x\\u001b[31my\n');
   });
 
+  test('keeps each of several arguments as one word', () => {
+    const words = [
+      'a b; c',
+      '',
+      `it's "x"`,
+      '1\n2',
+      '/e*',
+      '$HOME',
+      '~',
+      '{{ x }}',
+      'chdir=/x',
+      'creates=/',
+      '\\t',
+      '[1]',
+    ];
+    const { out } = fleet(['run', ...local, 'a', '--', 'printf', '<%s>', ...words]);
+    expect(out).toBe(`${words.map((word) => `<${word}>`).join('')}\n`);
+  });
+
+  test('takes the first of several arguments as a program, and shows the words without secrets', () => {
+    const words = [
+      'A=b',
+      'sh',
+      '-c',
+      'echo one',
+      "it's-hunter2",
+      '--password',
+      'swordfish1',
+      '--token=swordfish2',
+    ];
+    const { code, out } = fleet([
+      'run',
+      ...local,
+      'a',
+      '-e',
+      `{token: "it's-hunter2"}`,
+      '-o',
+      'json',
+      '--',
+      ...words,
+    ]);
+    expect(code).toBe(1);
+    expect(out).toContain('cannot run A=b: No such file');
+    expect(out).toContain("run A=b sh -c 'echo one' ");
+    expect(out).not.toMatch(/hunter2|swordfish/);
+  });
+
+  test('renders the templates of a single argument', () => {
+    expect(fleet(['run', ...local, 'a', '--', 'echo {{ inventory_hostname }} | tr a A']).out).toBe('A\n');
+  });
+
   test('never prints a secret of the inventory', () => {
     const { out } = fleet([
       'run',

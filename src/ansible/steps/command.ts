@@ -1,4 +1,5 @@
 import { reveal, Secret } from '../../core/secrets/secret.ts';
+import { quote } from '../../core/shell.ts';
 import { splitWords } from '../../core/words.ts';
 import { defineStep, refuse } from '../../engine/step.ts';
 import { argumentsOf, flag, ignored, list, secretText, text } from './arguments.ts';
@@ -54,7 +55,7 @@ export const commandStep = defineStep({
     if (words === undefined)
       return refuse('a quote in the command is not closed', 'Close the quote, or use argv.');
     if (words.length === 0) return refuse('the command is empty', 'Write the program to run.');
-    const shown = args.argv === undefined ? String(args.cmd) : words.join(' ');
+    const shown = args.argv === undefined ? String(args.cmd) : words.map(quote).join(' ');
     const command = args.cmd instanceof Secret ? shown : words;
     const script = withChdirAndStdin(execScript(words, args.expand_argument_vars !== false), args);
     const plan = planSkippedCommand(observed, args, command) ?? runAlways(shown, script, command, args);

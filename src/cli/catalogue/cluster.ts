@@ -328,7 +328,7 @@ export const clusterCommands = [
     name: 'run',
     summary: 'Run a command, or one step, on hosts',
     arguments: [pattern],
-    trailing: { name: 'command', description: 'The command to run on each host.' },
+    trailing: { name: 'command', description: 'A program and its literal arguments, or one line of shell.' },
     groups: changeGroups,
     flags: [
       { flags: '-m, --module <step>', description: 'The step to run. Default: shell.' },

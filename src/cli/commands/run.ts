@@ -1,7 +1,9 @@
+import { commandStep } from '../../ansible/steps/command.ts';
 import { checkArguments } from '../../ansible/steps/read-arguments.ts';
 import { shellStep } from '../../ansible/steps/shell.ts';
 import { usageError } from '../../core/errors.ts';
 import type { AnyStep } from '../../engine/step.ts';
+import { asData } from '../../engine/tasks/as-data.ts';
 import { runStep } from '../../k3s/adhoc/step.ts';
 import { loadCluster } from '../../k3s/load/load-cluster.ts';
 import { AdhocRenderer } from '../../ui/adhoc.ts';
@@ -38,16 +40,18 @@ export const run: RunCommand = async (invocation) => {
   return exitCodeOfRun(status);
 };
 
-/** `-- CMD` is the shell step; `-m STEP -a ARGS` any other. */
+/** `-- LINE` is the shell step, `-- PROGRAM WORD…` the command step, and `-m STEP -a ARGS` any step. */
 async function requestedStep({ trailing, flags }: Invocation): Promise<{ step: AnyStep; args: unknown }> {
   const module = flags.text('module');
   const given = flags.text('args');
   if (trailing !== undefined && (module !== undefined || given !== undefined)) {
     throw usageError(commandAndStep());
   }
+  // The local shell has parsed these words, so nothing may split, expand or template them again.
+  if (trailing !== undefined && trailing.length > 1)
+    return { step: commandStep, args: { argv: asData(trailing), expand_argument_vars: false } };
   const step = module === undefined ? shellStep : await stepNamed(module);
-  // The local shell has split the command line; joined again it is parsed by the shells of the hosts.
-  const args = trailing === undefined ? given : { cmd: trailing.join(' ') };
+  const args = trailing === undefined ? given : { cmd: trailing[0] };
   if (step === shellStep && (args === undefined || trailing?.length === 0)) {
     throw usageError(nothingToRun());
   }
