@@ -23,6 +23,15 @@ export const localFileAbsent = declareError('FILE_ABSENT', {
   example: { variable: 'ansible_ssh_private_key_file', path: '~/.ssh/lab' },
 });
 
+export const environmentUnset = declareError('ENV_UNSET', {
+  explanation:
+    "A variable reads an environment variable that is not set, so `lookup('env', …)` gives an empty string. It is only a warning, because a run may have another environment.",
+  message: ({ variable, name }: { variable: string; name: string }) =>
+    `"${variable}" reads the environment variable ${name}, which is not set`,
+  fix: ({ name }) => `Set ${name}. If it is optional, write lookup('env', '${name}', default='').`,
+  example: { variable: 'api_vip', name: 'API_VIP' },
+});
+
 export const localFileOutside = symlinkOutside.variant({
   message: ({ variable, path }: NamedPath) =>
     `"${variable}": ${path} is outside the project and was not read`,

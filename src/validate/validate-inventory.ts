@@ -15,6 +15,7 @@ import type { InventoryOptions } from '../k3s/operation/loaded-cluster.ts';
 import { maskProblem } from '../k3s/operation/quoted-secrets.ts';
 import { checkLocalFiles } from './local-files.ts';
 import { type Checked, checkedOf } from './not-checked.ts';
+import { unsetEnvironmentWarnings } from './unset-environment.ts';
 
 /** The document of `fleet validate --output json`. Secrets are masked. */
 export interface ValidationReport {
@@ -70,11 +71,17 @@ export async function validateInventory(
       confinement: options.noPrograms ? new Confinement(projects, process.cwd()) : undefined,
       decrypt: decrypterOf(fleet.vault, options.redactor),
     });
+    const unset = unsetEnvironmentWarnings(chosen.flatMap(({ nodes }) => nodes));
     const shared = conflicts ?? conflictsIn(chosen, fleet);
     const checked = checkedOf(
       {
         errors: [...found.errors, ...files.errors, ...shared.errors],
-        warnings: [...found.warnings, ...files.warnings, ...shared.warnings.map((one) => usageError(one))],
+        warnings: [
+          ...unset,
+          ...found.warnings,
+          ...files.warnings,
+          ...shared.warnings.map((one) => usageError(one)),
+        ],
       },
       fleet,
     );

@@ -55,6 +55,80 @@ const utf16 = (text: string): Buffer => Buffer.from(`\ufeff${text}`, 'utf16le');
 const ansi = (text: string): Buffer => Buffer.from(text, 'latin1');
 const remote = { repository: 'https://charts.example.org' };
 
+describe('environment variables that are not set', () => {
+  const env = (name: string): string => `lookup('env', '${name}')`;
+  const warned = (vars: object, ...args: readonly string[]): readonly string[] => {
+    const cwd = project({ 'inventory.yml': inventory(vars) });
+    const { out } = fleet(['validate', '-o', 'json', ...args], {
+      cwd,
+      env: { E_SET: 'hunter2', E_EMPTY: '' },
+    });
+    expect(out).not.toContain('hunter2');
+    return (JSON.parse(out).warnings as readonly Finding[])
+      .filter(({ code }) => code === 'ENV_UNSET')
+      .map(({ message }) => /E_\w+/.exec(message)?.[0] ?? '')
+      .sort();
+  };
+
+  test.each([[[]], [['--all']]])('are named with their place, once for all hosts %j', (args) => {
+    const cwd = project({
+      'inventory.yml': `server:
+  hosts: {s1: {ansible_host: 192.0.2.11}, s2: {ansible_host: 192.0.2.12}, s3: {ansible_host: 192.0.2.13}}
+  vars:
+    k3s_version: v1.33.9+k3s1
+    token: "{{ ${env('E_TOKEN')} }}"
+    api_vip: "{{ ${env('E_VIP')} }}"
+    pools:
+      - range: "{{ ${env('E_RANGE')} }}"
+`,
+    });
+    const { code, err } = fleet(['validate', '-i', 'inventory.yml', ...args], { cwd });
+    expect(code).toBe(0);
+    expect(err.match(/warning\[ENV_UNSET\].*\n.*/g)).toEqual([
+      expect.stringMatching(/"api_vip" reads the environment variable E_VIP, .*inventory.yml:6:\d+/s),
+      expect.stringMatching(/"pools" .* E_RANGE, .*inventory.yml:8:\d+/s),
+      expect.stringMatching(/"token" .* E_TOKEN, .*inventory.yml:5:\d+/s),
+    ]);
+  });
+
+  test('are found in every spelling', () => {
+    const vars = {
+      a: "{{ lookup('ansible.builtin.env', 'E_A') }}",
+      b: "{{ query('env', 'E_SET', 'E_B') | last }}",
+      c: "{{ q('env', ['E_C'])[0] }}",
+      d: "{{ lookup('env', 'E_D_' ~ inventory_hostname) }}",
+      e: `{{ ${env('E_E')} | default('x') }}`,
+      f: `{{ ${env('E_NO')} | default(${env('E_F')}, true) }}`,
+      g: `{{ ${env('E_G')} if ${env('E_G')} is defined else 'x' }}`,
+      h: `{% set h = ${env('E_H')} %}{% if true %}{{ h }}{% endif %}`,
+      i: `{{ lookup('env', 'E_NO', default=${env('E_I')}) }}`,
+      vault_token: `{{ ${env('E_J')} }}`,
+      token: '{{ vault_token }}',
+    };
+    expect(warned(vars)).toEqual(['E_A', 'E_B', 'E_C', 'E_D_s1', 'E_E', 'E_F', 'E_G', 'E_H', 'E_I', 'E_J']);
+    expect(warned(vars, '--no-programs')).toEqual([]);
+  });
+
+  test('cause no warning if the inventory handles them', () => {
+    const no = env('E_NO');
+    const vars = {
+      a: `{{ ${env('E_SET')} }}{{ ${env('E_EMPTY')} }}`,
+      b: "{{ lookup('env', 'E_NO', default='') }}",
+      c: `{{ ${no} | default('x', true) }}`,
+      d: `{{ ${no} | trim | d(omit, boolean=true) }}`,
+      e: `{{ ${no} or 'x' }}`,
+      f: `{{ ${no} if ${no} | length > 0 else 'x' }}`,
+      g: `{% if ${no} %}{{ ${env('E_OTHER')} }}{% endif %}`,
+      h: `{{ ${env('E_SET')} | default(${no}, true) }}{{ a | default(${env('E_OTHER')}) }}`,
+      i: `{% set i = ${no} %}{{ i or 'x' }}`,
+      given: `{{ ${no} }}`,
+      j: "{{ given | default('x', true) }}",
+      overridden: `{{ ${no} }}`,
+    };
+    expect(warned(vars, '-e', 'overridden=x')).toEqual([]);
+  });
+});
+
 describe('the files that variables name', () => {
   test('are accepted however they were saved', () => {
     const manifests = {

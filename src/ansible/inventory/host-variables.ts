@@ -20,7 +20,8 @@ import type { ControlMachine } from '../jinja/control-machine.ts';
 import { TemplateError } from '../jinja/error.ts';
 import type { Lookup, TemplateScope } from '../jinja/scope.ts';
 import { quotable, withSecretPlaces } from '../jinja/secretly.ts';
-import { renderFile, renderTemplate, testExpression } from '../jinja/template.ts';
+import type { Expression } from '../jinja/syntax.ts';
+import { evaluateExpression, renderFile, renderTemplate, testExpression } from '../jinja/template.ts';
 import { TemplateFile } from '../jinja/template-file.ts';
 import { isRenderedEmpty, isTemplate } from '../jinja/template-text.ts';
 import { drawCount, unrepeatable } from '../jinja/unrepeatable.ts';
@@ -318,6 +319,11 @@ export class HostVariables implements Variables {
     } catch (error) {
       throw this.#toFleetError(error, { expression: quotable('', expression), where });
     }
+  }
+
+  /** The value of a part of a parsed template. @throws TemplateError */
+  evaluate(expression: Expression): unknown {
+    return evaluateExpression(expression, this.#scope);
   }
 
   /** The value for templates of other hosts. An undefined part throws a TemplateError, so that `default()` works. */

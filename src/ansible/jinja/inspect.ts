@@ -98,7 +98,7 @@ function constantText(expression: Expression | undefined): string | undefined {
 }
 
 /** The name of the lookup that a node calls, if it is a constant. */
-function lookupOf(node: Expression | Statement): string | undefined {
+export function lookupOf(node: Expression | Statement): string | undefined {
   if (node.kind !== 'call' || node.callee.kind !== 'name' || !LOOKUP_FUNCTIONS.includes(node.callee.name))
     return undefined;
   const name = constantText(node.args.positional[0]?.value);

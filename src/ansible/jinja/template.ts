@@ -27,7 +27,7 @@ import { isTemplate } from './template-text.ts';
 import { VALUE_TESTS } from './tests.ts';
 import { limitText } from './text-limit.ts';
 import { TIME_FILTERS } from './time.ts';
-import { dictGet, isMapping, isTrue, LazyMap, toPlainNumber, WholeFloat } from './value.ts';
+import { defined, dictGet, isMapping, isTrue, LazyMap, toPlainNumber, WholeFloat } from './value.ts';
 
 /** Filters or tests by each of the names in their keys. */
 function byName(tables: readonly Readonly<Record<string, Operation>>[]): ReadonlyMap<string, Operation> {
@@ -176,6 +176,15 @@ export function testExpression(text: string, scope: TemplateScope): boolean {
   return withBudget((budget) =>
     isTrue(new Evaluator(new ScopeContext(scope, budget, VOCABULARY, fileBlock)).value(expression)),
   );
+}
+
+/** The value of a part of a template. A true result derived from a Secret is a Secret. @throws TemplateError, also if it is undefined */
+export function evaluateExpression(expression: Expression, scope: TemplateScope): unknown {
+  return withBudget((budget) => {
+    const context = new ScopeContext(scope, budget, VOCABULARY, fileBlock);
+    const value = defined(new Evaluator(context).value(expression));
+    return context.touchedSecret && isTrue(value) ? new Secret(toText(value)) : value;
+  });
 }
 
 function parseCached<T>(cache: Map<string, T>, text: string, parse: (text: string) => T): T {

@@ -1,5 +1,5 @@
 import { overallStatus } from '../../clusters/context.ts';
-import { FleetError, FleetErrors } from '../../core/errors.ts';
+import { FleetError, FleetErrors, type Problem } from '../../core/errors.ts';
 import { ifReadable } from '../../core/or-else.ts';
 import { count, oneLine } from '../../core/wording.ts';
 import type { Fleet } from '../../engine/fleet.ts';
@@ -19,9 +19,13 @@ export const validate: RunCommand = (invocation) =>
     (inventory) => validateOne(invocation, inventory),
     async (all) => {
       const { orderForValidation } = await import('../../validate/validation-order.ts');
+      const unset = new Map<string, Problem>();
       const results = await all.query(
         async ({ inventory, member }) => {
           const report = sorted((await validateInventory(inventory, member.conflicts)).report);
+          // Clusters may share a file of variables.
+          for (const warning of report.warnings)
+            if (warning.code === 'ENV_UNSET') unset.set(JSON.stringify(warning), warning);
           return {
             status: report.valid ? 'unchanged' : 'failed',
             report,
@@ -31,6 +35,8 @@ export const validate: RunCommand = (invocation) =>
         { head: ['NOT CHECKED'], cells: ({ notChecked }) => [String(notChecked.length)] },
         orderForValidation(all.set),
       );
+      if (invocation.settings.output !== 'json')
+        for (const warning of unset.values()) invocation.console.warn(warning);
       if (overallStatus(results) !== 'failed') return exit.ok;
       return results.some(({ thrown }) => thrown.length > 0) ? exit.failed : exit.usage;
     },
@@ -51,7 +57,7 @@ async function validateOne(
   for (const { fix: _forOwner, ...problem } of report.notChecked.slice(0, unread))
     console.note(problemView(problem, console.errPalette, 'not checked'));
   if (unread > 0) console.note('To check these too, leave out --no-programs where you trust the inventory.');
-  console.result(summary(fleet, unread));
+  if (!settings.quiet) console.result(summary(fleet, unread));
   if (fleet.hasVarsBesidePlaybook) console.note(varsNearbyText(fleet.playbookFolder));
   const needsFacts = report.notChecked[unread];
   if (needsFacts !== undefined)
