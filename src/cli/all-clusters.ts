@@ -70,7 +70,7 @@ export class AllClusters {
     columns?: Columns<Report>,
     order = this.order(),
   ): Promise<readonly MemberResult<unknown>[]> {
-    const { settings, console } = this.invocation;
+    const { command, settings, console } = this.invocation;
     const isJson = settings.output === 'json';
     const cells = new Map<string, readonly string[]>();
     const results = await inspectClusters({ ...order, kind: 'query' }, operation, this.context, {
@@ -80,10 +80,12 @@ export class AllClusters {
       },
     });
     const rows = results.map(({ row }) => row);
+    // `history` lists. The other commands check, and their exit code is their result.
+    const isSilent = settings.quiet && command.name !== 'history' && overallStatus(results) !== 'failed';
     if (isJson) {
       const clusters = results.map(({ row, report }) => ({ ...row, result: report }));
       console.asIs(safeJson({ compared: this.comparison, clusters }, 2));
-    } else if (rows.length > 0 || this.comparison === undefined) {
+    } else if (!isSilent && (rows.length > 0 || this.comparison === undefined)) {
       console.maskedTable(
         columns === undefined ? clustersTable(rows) : reportsTable(rows, columns.head, cells),
       );

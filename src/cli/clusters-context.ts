@@ -2,10 +2,12 @@ import { setMaxListeners } from 'node:events';
 import type { ClusterRow } from '../clusters/cluster-row.ts';
 import type { ClustersContext, Pass, PassObserver } from '../clusters/context.ts';
 import { membersOf } from '../clusters/load-clusters.ts';
+import type { Problem } from '../core/errors.ts';
 import type { Redactor } from '../core/secrets/secret.ts';
 import { indent, oneLine } from '../core/wording.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import type { Comparison } from '../gitops/since/since.ts';
+import { isUrgent } from '../k3s/status/urgent-warnings.ts';
 import { ClustersJson } from '../ui/clusters-json.ts';
 import { ClustersLines } from '../ui/clusters-lines.ts';
 import { wavesText } from '../ui/clusters-order.ts';
@@ -29,6 +31,8 @@ export function clustersContext(invocation: Invocation, comparison?: Comparison)
   const { settings, console } = invocation;
   const [stopStarting, stopRunning] = [new AbortController(), new AbortController()];
   setMaxListeners(0, stopRunning.signal);
+  const isShown = (warning: Problem): boolean =>
+    console.showsAllWarnings ? warning.code !== 'CONNECT_RETRIED' : isUrgent(warning);
   const observe = async (pass: Pass): Promise<PassObserver> => {
     // `--since` has already reported that no cluster is left.
     const isEmpty = settings.output === 'text' && comparison !== undefined && pass.batches.length === 0;
@@ -64,17 +68,17 @@ export function clustersContext(invocation: Invocation, comparison?: Comparison)
       ended: ({ row }, { plan, notices, exception }) => {
         if (settings.debug && exception !== undefined) console.note(console.stack(exception));
         view?.ended(row);
-        if (settings.verbose && notices.length > 0) {
+        if (settings.verbose && !settings.quiet && notices.length > 0) {
           const lines = notices.map((one) =>
             one.kind === 'note'
               ? one.message
               : problemView(console.withoutSecrets(one.warning), console.errPalette, 'warning'),
           );
           console.note(`${oneLine(row.name)} reported:\n${indent(lines.join('\n'), '  ')}`);
-        } else if (console.showsAllWarnings)
+        } else
           for (const one of notices)
-            if (one.kind === 'notice' && one.warning.code !== 'CONNECT_RETRIED')
-              console.warn({ ...one.warning, message: `${oneLine(row.name)}: ${one.warning.message}` });
+            if (one.kind === 'notice' && isShown(one.warning))
+              console.warn({ ...one.warning, message: `${oneLine(row.name)}: ${one.warning.message}` }, true);
         plans?.add(row, plan);
         const redactor = running.get(row.name);
         if (redactor !== undefined) console.redactorsInWork.delete(redactor);
@@ -118,8 +122,7 @@ async function viewFor(
     const { ClustersTerminal } = await import('../ui/clusters-terminal.ts');
     return new ClustersTerminal({ ...options, screen: process.stderr });
   }
-  // A plan prints no progress lines, because a table follows.
-  return new ClustersLines({ ...options, out: console.err, quiet: settings.quiet || planOnly });
+  return new ClustersLines({ ...options, out: console.err, quiet: settings.quiet });
 }
 
 /** Prints the rollout order, each plan when it is ready, and a table; with `--output markdown`, one comment instead. */

@@ -130,13 +130,13 @@ export class Console {
 
   /** Prints to stderr, unless --quiet is set. */
   note(text: string): void {
-    if (!this.#quiet) this.#print(text);
+    if (!this.#quiet) this.alert(text);
   }
 
   errors(errors: readonly FleetError[]): void {
     if (errors.length === 0) return;
     const problems = errors.map((error) => this.withoutSecrets(error.toFault()));
-    this.#print(problemsView(problems, this.errPalette));
+    this.alert(problemsView(problems, this.errPalette));
   }
 
   withoutSecrets(problem: Problem): Problem {
@@ -151,15 +151,17 @@ export class Console {
     );
   }
 
-  #print(text: string): void {
+  /** Prints to stderr, also with --quiet. */
+  alert(text: string): void {
     const masked = `${[this.redactor, ...this.redactorsInWork].reduce((rest, redactor) => redactor.mask(rest, 'own'), text)}\n`;
     const shown = visibleWithStyles(masked);
     if (this.#renderer?.print === undefined) this.err.write(shown);
     else this.#renderer.print(shown);
   }
 
-  warn(warning: Problem): void {
-    if (this.#quiet && !this.showsAllWarnings) return;
-    this.#print(problemView(this.withoutSecrets(warning), this.errPalette, 'warning'));
+  /** @param isUrgent prints it also with --quiet */
+  warn(warning: Problem, isUrgent = false): void {
+    if (this.#quiet && !this.showsAllWarnings && !isUrgent) return;
+    this.alert(problemView(this.withoutSecrets(warning), this.errPalette, 'warning'));
   }
 }

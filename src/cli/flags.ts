@@ -182,7 +182,10 @@ export const flagGroups = {
       flags: '-v, --verbose',
       description: 'Also show the reason for each change, and steps that changed nothing.',
     },
-    { flags: '-q, --quiet', description: 'Show only errors and results.' },
+    {
+      flags: '-q, --quiet',
+      description: 'Show only errors and results; nothing if a check passes.',
+    },
     { flags: '--debug', description: 'Show stack traces, like FLEET_DEBUG=1.' },
     { flags: '-h, --help', description: 'Show the help of a command.' },
   ],

@@ -10,7 +10,7 @@ import type { Sink } from './renderer.ts';
 
 /**
  * Several clusters in logs and pipes: a line, prefixed with the cluster name, when a cluster or a danger starts and when a cluster
- * ends, then a summary. With `quiet`, only failed clusters and the summary.
+ * ends, then a summary. With `quiet`, only failed clusters, and the summary if a cluster is unfinished.
  */
 export class ClustersLines implements ClustersView {
   readonly #tally = new ClustersTally();
@@ -69,11 +69,13 @@ export class ClustersLines implements ClustersView {
   }
 
   async end(): Promise<void> {
+    if (this.options.quiet === true && this.#tally.unfinished === 0) return;
     this.#line(clustersRecap(this.#tally, this.#now() - this.#since, this.options));
   }
 
   #progress(text: string): void {
-    if (this.options.quiet !== true) this.#line(text);
+    // A plan prints no progress lines, because a table follows.
+    if (this.options.quiet !== true && this.options.planOnly !== true) this.#line(text);
   }
 
   #line(text: string): void {

@@ -64,6 +64,17 @@ west: {children: {west_server: {hosts: {w: }}}, vars: {server_group: west_server
     ]);
   });
 
+  it('with --quiet prints nothing for a check that passes, and the report for one that fails', () => {
+    const quiet = (command: string) =>
+      fleet([command, '--all', '-q', '-i', 'clusters'], { cwd: folderWith(shops) });
+    expect(quiet('validate')).toEqual({ code: 0, out: '', err: '' });
+    expect(quiet('status')).toEqual({
+      code: 1,
+      out: expect.stringContaining('shop-2'),
+      err: expect.stringContaining('2 of 2 clusters failed'),
+    });
+  });
+
   it('refuses two clusters of one name, and says where they are', () => {
     const cwd = folderWith({ ...shops, 'clusters/shop-2.yml': shop('other') });
     const { code, err } = fleet(['status', '--all', '-i', 'clusters'], { cwd });

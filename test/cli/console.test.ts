@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { Console } from '../../src/cli/console.ts';
 import type { ErrorCode } from '../../src/core/declare-error.ts';
 import { Redactor, Secret } from '../../src/core/secrets/secret.ts';
+import { isUrgent } from '../../src/k3s/status/urgent-warnings.ts';
 
 describe('a secret that the user types', () => {
   const fresh = (): { console: Console; asked: string[]; ask: (question: string) => Promise<string> } => {
@@ -45,6 +46,15 @@ it('hides the secrets of all clusters in work in an error that may come from any
   };
   expect(console.withoutSecrets(problem).message).toBe('there is a bug in fleet: [secret]');
   expect(console.stack(new Error('correct-horse-battery'))).not.toContain('horse');
+});
+
+it('--quiet hides warnings, except urgent ones', () => {
+  const written: string[] = [];
+  const stream = { write: (text: string) => written.push(text) > 0 };
+  const console = new Console({ color: 'never', quiet: true }, { stdout: stream, stderr: stream, env: {} });
+  for (const code of ['CERTIFICATE_ENDS', 'CHECKOUT_BEHIND', 'BACKUP_MISSING'] as const)
+    console.warn({ code, message: '' }, isUrgent({ code, message: '' }));
+  expect(written.join('').match(/[A-Z_]{5,}/g)).toEqual(['CERTIFICATE_ENDS', 'BACKUP_MISSING']);
 });
 
 it.each(['note', 'result'] as const)(

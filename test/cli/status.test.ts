@@ -49,6 +49,16 @@ describe('fleet status', () => {
     expect(code).toBe(1);
   });
 
+  it('--quiet still says what is wrong', () => {
+    const { code, out, err } = fleet(
+      ['status', '-q', '--limit', 'hangs', '--timeout', '1s', '-i', inventory],
+      { cwd: folder },
+    );
+    expect(out).toMatch(/^hangs +server +unreachable/m);
+    expect(err).toContain('No API server answers.');
+    expect(code).toBe(1);
+  });
+
   it('--wait refuses a limit without a server, which could never end', () => {
     const { code, err } = fleet(['status', '--wait', '--limit', 'other', '-i', inventory], { cwd: folder });
     expect(err).toContain('error[FLAG_MEANINGLESS]');

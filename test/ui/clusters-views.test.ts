@@ -76,13 +76,16 @@ Stopped because 1 cluster has failed (1 changed, 1 postponed, 1 failed, 1 not st
     expect(out.text).toContain('Stopped because 1 cluster has failed');
   });
 
-  test('tell what came of them in one line if all is well', async () => {
+  test.each([
+    [false, 'Checked 2 clusters (1 to change, 1 ok, 0.0s)\n'],
+    [true, ''],
+  ])('end a plan without failures with one line, or with none if quiet (%s)', async (quiet, text) => {
     const out = new Collected();
     const view = new ClustersLines({
       command: 'plan',
       palette,
       out,
-      quiet: true,
+      quiet,
       planOnly: true,
       now: () => 0,
     });
@@ -90,7 +93,7 @@ Stopped because 1 cluster has failed (1 changed, 1 postponed, 1 failed, 1 not st
     view.ended(row('a'));
     view.ended(row('b', { state: 'changed' }));
     await view.end();
-    expect(out.text).toBe('Checked 2 clusters (1 to change, 1 ok, 0.0s)\n');
+    expect(out.text).toBe(text);
   });
 
   test('count a cluster that was interrupted as not finished', async () => {

@@ -83,6 +83,20 @@ describe('status', () => {
     expect(stdout).not.toMatch(/^Pods/m);
   });
 
+  test('with --quiet, the checks of a healthy cluster print nothing', async () => {
+    for (const line of [
+      'status --wait',
+      'status --all',
+      'certs',
+      'check',
+      'ping',
+      'drift --report quiet.json',
+    ]) {
+      const { stdout, stderr } = await lab.cli.run([...line.split(' '), '--quiet'], { expect: 0 });
+      expect(stdout + stderr, line).toBe('');
+    }
+  });
+
   test('it names what does not run and what has no address', async () => {
     await give(['apply'], web({ disk: 'ssd' }));
     await give(['apply'], service);

@@ -110,7 +110,8 @@ async function verify(invocation: Invocation): Promise<ExitCode> {
     path: pathFrom(invocation),
     requiresKey: namesKey(invocation),
     onVerified: (one) => {
-      if (settings.output !== 'json') console.result(`${oneLine(one.path)}: ${verdictOf(one)}`);
+      const isSilent = settings.quiet && one.errors.length + one.lostClaims.length === 0;
+      if (settings.output !== 'json' && !isSilent) console.result(`${oneLine(one.path)}: ${verdictOf(one)}`);
     },
   });
   if (settings.output === 'json') console.json({ backups: backups.map(publicVerdict) });

@@ -2,6 +2,7 @@ import { overallStatus } from '../../clusters/context.ts';
 import { certificatesOutcome } from '../../clusters/outcomes.ts';
 import { count } from '../../core/wording.ts';
 import { loadCluster } from '../../k3s/load/load-cluster.ts';
+import { warn } from '../../k3s/operation/context.ts';
 import { certificateStatus, type NodeCertificateStatus } from '../../k3s/status/certificate-status.ts';
 import { expiryWarningDays, type KubeconfigExpiry } from '../../k3s/status/expiry-problems.ts';
 import type { Cell, Table } from '../../ui/table.ts';
@@ -21,15 +22,18 @@ export const certs: RunCommand = (invocation) => {
         context,
       );
       if (settings.output === 'json') console.json({ nodes, kubeconfig });
-      else console.table(certificatesTable(nodes, kubeconfig));
-      for (const warning of warnings) console.warn(warning);
+      else if (!settings.quiet || !isHealthy) console.table(certificatesTable(nodes, kubeconfig));
+      for (const warning of warnings) console.warn(warning, true);
       console.errors(errors);
       return isHealthy ? exit.ok : exit.failed;
     },
     async (all) => {
       const results = await all.query(
-        async ({ inventory }, context) =>
-          certificatesOutcome(await certificateStatus(await loadCluster(inventory, context), context)),
+        async ({ inventory }, context) => {
+          const status = await certificateStatus(await loadCluster(inventory, context), context);
+          for (const warning of status.warnings) warn(context, warning);
+          return certificatesOutcome(status);
+        },
         {
           head: ['DAYS LEFT', 'CA DAYS LEFT'],
           cells: ({ nodes, kubeconfig }) =>

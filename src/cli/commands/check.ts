@@ -6,7 +6,7 @@ import { checkHosts } from '../../k3s/preflight/check.ts';
 import type { Finding } from '../../k3s/preflight/finding.ts';
 import type { Cell, Table } from '../../ui/table.ts';
 import type { RunCommand } from '../command.ts';
-import { exitCodeOfRun } from '../exit-codes.ts';
+import { exit, exitCodeOfRun } from '../exit-codes.ts';
 import { oneOrAll } from '../one-or-all.ts';
 import { noticeContext } from '../options.ts';
 
@@ -18,10 +18,12 @@ export const check: RunCommand = (invocation) => {
     async (inventory) => {
       const context = noticeContext(invocation);
       const { hosts, findings } = await checkHosts(await loadCluster(inventory, context), context);
+      const { status } = checkOutcome(findings);
       if (settings.output === 'json') console.json({ findings });
+      else if (settings.quiet && status !== 'failed') return exit.ok;
       else if (findings.length === 0) console.result(`Nothing found on ${count(hosts, 'host')}.`);
       else console.table(findingsTable(findings));
-      return exitCodeOfRun(checkOutcome(findings).status);
+      return exitCodeOfRun(status);
     },
     async (all) => {
       const results = await all.query(

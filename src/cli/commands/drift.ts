@@ -24,7 +24,8 @@ export const drift: RunCommand = (invocation) => {
       listenForInterrupts(),
     );
     const named = { ...found, cluster: await loaded.shownName() };
-    showDrift(invocation, [found], {
+    const code = driftCode([found]);
+    showDrift(invocation, [found], code, {
       json: () => found,
       line: () => driftLine(named),
       text: () => driftView(named, console.outPalette),
@@ -32,31 +33,33 @@ export const drift: RunCommand = (invocation) => {
     if (settings.output !== 'json') for (const warning of found.warnings ?? []) console.warn(warning);
     if (settings.output !== 'json') console.errors(found.errors.map((problem) => new FleetError(problem)));
     await saveBaseline();
-    return driftCode([found]);
+    return code;
   };
   if (!settings.all) return one(inventoryOptions(invocation));
   return withAllClusters(invocation, async (all) => {
     const { clusters, left, saveBaseline } = await checkDriftOfAll(all.set, options, all.context);
     const drifts = clusters.map((cluster) => cluster.drift);
-    showDrift(invocation, drifts, {
+    const code = driftCode(drifts, left.length > 0);
+    showDrift(invocation, drifts, code, {
       json: () => ({ clusters: clusters.map(({ row, drift: result }) => ({ ...row, result })), left }),
       line: () => driftLineOfAll(drifts, left),
       text: () => driftsView(drifts, left, console.outPalette),
     });
     await saveBaseline();
-    return driftCode(drifts, left.length > 0);
+    return code;
   });
 };
 
 /** Prints a result in the `--output` format. Its secrets are already masked. */
 function showDrift(
-  { settings: { output }, console }: Pick<Invocation, 'settings' | 'console'>,
+  { settings: { output, quiet }, console }: Pick<Invocation, 'settings' | 'console'>,
   all: readonly ClusterDrift[],
+  code: ExitCode,
   as: { readonly json: () => unknown; readonly line: () => string; readonly text: () => string },
 ): void {
   if (output === 'json') console.asIs(safeJson(as.json(), 2));
   else if (output === 'line') console.asIs(as.line());
-  else console.maskedResult(as.text());
+  else if (!quiet || code !== exit.ok) console.maskedResult(as.text());
   if (
     output === 'text' &&
     !all.some(isCheckoutBehind) &&

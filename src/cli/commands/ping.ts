@@ -24,7 +24,7 @@ export const ping: RunCommand = async (invocation) => {
         ...(isReachable ? {} : { error: error?.toFault() }),
       })),
     );
-  } else {
+  } else if (!settings.quiet || errors.length > 0) {
     const rows = hosts.map(({ host, loginUser, identity, durationMs }): (string | Cell)[] => [
       host,
       identity === undefined ? { text: 'failed', paint: 'red' } : { text: 'ok', paint: 'green' },

@@ -8,6 +8,7 @@ import { isWarning } from '../../k3s/status/health.ts';
 import { lacksK3s } from '../../k3s/status/node-status.ts';
 import { isNotInstalled } from '../../k3s/status/problems.ts';
 import { type ClusterStatus, clusterStatus, statusDialTimeoutMs } from '../../k3s/status/status.ts';
+import { isUrgent } from '../../k3s/status/urgent-warnings.ts';
 import { defaultStatusWaitMs } from '../../k3s/status/wait.ts';
 import { keptText } from '../../k3s/volumes/spares.ts';
 import { lastBackupLine, lastChangeLine } from '../../ui/history-table.ts';
@@ -43,6 +44,8 @@ export const status: RunCommand = (invocation) => {
       const loaded = await loadCluster(withConnection(inventory, connection), context);
       const result = await clusterStatus(loaded, options, context);
       if (settings.output === 'json') console.json(result.report);
+      else if (settings.quiet && result.isHealthy)
+        for (const warning of result.report.warnings) console.warn(warning, isUrgent(warning));
       else printStatus(console, result);
       if (result.timeout !== undefined) console.errors([result.timeout]);
       return result.isHealthy ? exit.ok : exit.failed;
@@ -68,7 +71,7 @@ export const status: RunCommand = (invocation) => {
 
 function printStatus(console: Console, { report, observed, isDriftKnown }: ClusterStatus): void {
   const { failures } = observed;
-  const remark = (text: string): void => console.note(console.errPalette.yellow(text));
+  const remark = (text: string): void => console.alert(console.errPalette.yellow(text));
   const hasNoCluster = isNotInstalled(observed);
   const hasDiagnosis =
     Boolean(observed.dataErrors?.length) ||
@@ -101,7 +104,8 @@ function printStatus(console: Console, { report, observed, isDriftKnown }: Clust
   if (report.starting.length > 0)
     remark('The cluster is still starting or rolling out. To wait: fleet status --wait');
   if (!isDriftKnown && !hasDiagnosis) remark('The drift is unknown; `fleet plan` shows why.');
-  for (const warning of report.warnings) console.warn(warning);
+  // With --quiet the cluster is unhealthy here, and any warning may explain why.
+  for (const warning of report.warnings) console.warn(warning, true);
   for (const name of report.strangers) remark(`${name} is in the cluster and not in the inventory.`);
   console.errors([...failures, ...report.errors.map((problem) => new FleetError(problem))]);
 }

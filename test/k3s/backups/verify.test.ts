@@ -98,6 +98,10 @@ test('a good backup passes with and without its key, and nothing is written', ()
   expect([readdirSync(path), readdirSync(home)]).toEqual([names, []]);
 });
 
+test('--quiet prints nothing for an intact backup', () => {
+  expect(verify(copied().path, '--quiet')).toEqual({ code: 0, out: '', err: '' });
+});
+
 test('changed bytes and a missing file fail without the key, and each claim is named', async () => {
   const { path } = copied();
   const file = join(path, 'default_quiet.tar.age');
