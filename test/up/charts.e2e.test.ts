@@ -103,6 +103,14 @@ test('charts are installed with the cluster, in order, and then left alone', asy
   expect(await get('jobs -n kube-system -o jsonpath={.items[*].metadata.uid}')).toBe(jobs);
 });
 
+test('a workload of a chart that is gone fails status, until the command of the error creates it', async () => {
+  await on(lab, 'server-1', `${kube} delete deployment web -n shop`);
+  const { stderr } = await lab.cli.run(['status'], { expect: 1 });
+  expect(stderr).toContain('the cluster no longer has Deployment shop/web of the chart web');
+  await on(lab, 'server-1', /sudo (k3s .*?)\. /.exec(stderr)?.[1] ?? 'false');
+  await lab.cli.run(['status', '--wait', '--timeout', '1m'], { expect: 0 });
+});
+
 test('a failed upgrade loses nothing, tells the reason of Helm, and is repaired by the next run', async () => {
   const uids = 'configmap/settings pvc/data deployment/web -n shop -o jsonpath={.items[*].metadata.uid}';
   const before = await get(uids);

@@ -62,7 +62,7 @@ describe.skipIf(realReleases() === undefined)('the verdict on the workloads of a
       `apply -n ${namespace} -f - << 'END'\n${objects.map((one) => stringify(one, { aliasDuplicateObjects: false })).join('---\n')}END`,
     );
   const space = (name: string, labels = {}) =>
-    object('v1 Namespace', name, undefined, { labels: { trial: 'yes', ...labels } });
+    object('v1 Namespace', name, undefined, { labels: { purpose: 'trial', ...labels } });
 
   async function untilStatusFails(causes: readonly RegExp[], timeout = patiently.timeout): Promise<void> {
     const screen = await vi.waitFor(
@@ -84,12 +84,16 @@ describe.skipIf(realReleases() === undefined)('the verdict on the workloads of a
   }
 
   beforeAll(async () => {
-    lab = await startLab({ servers: 1, agents: 1 });
+    lab = await startLab({
+      servers: 1,
+      agents: 1,
+      vars: { extra_server_args: '--disable=traefik,metrics-server' },
+    });
     await lab.nodes.writeInventory({ extra_manifests: [await writeShop(lab, 'agent-1')] });
   });
   afterAll(() => lab?.stop());
   afterEach(async () => {
-    await kubectl('delete namespace -l trial=yes');
+    await kubectl('delete namespace -l purpose=trial');
     await fleet('status --wait --timeout 3m');
   });
 
@@ -198,17 +202,6 @@ describe.skipIf(realReleases() === undefined)('the verdict on the workloads of a
     await kubectl('-n shop label service db kustomize.toolkit.fluxcd.io/name=shop');
     await kubectl('-n shop delete statefulset db --cascade=foreground');
     await fleet('status');
-  });
-
-  test('what a chart has applied is gone, until the command of the error creates it', async () => {
-    await lab.nodes.writeInventory({
-      charts: [{ name: 'web', objects: [workload('Deployment', 'web', {})] }],
-    });
-    await fleet('up --yes');
-    await kubectl('delete deployment web');
-    const screen = await fleet('status', 1);
-    expect(screen).toContain('the cluster no longer has Deployment default/web of the chart web');
-    await on(lab, 'server-1', /sudo (k3s .*?)\. /.exec(screen)?.[1] ?? 'false');
   });
 
   test('a Job may work in an init container for long, but pods may not be replaced for ever', {

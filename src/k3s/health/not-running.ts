@@ -126,11 +126,10 @@ function ofOtherOwner(
   // A static pod belongs to its Node.
   const [kind = '', name = ''] =
     first.owner.kind === 'Node' ? ['Pod', first.name] : first.workload.split(/ [^/]*\//);
+  const named = { kind, namespace: first.namespace, name };
   return {
-    kind,
-    namespace: first.namespace,
-    name,
-    ...(first.mayEnd ? worst : unlessLasting(worst, pods, {}, evidence)),
+    ...named,
+    ...(first.mayEnd || kind === 'Pod' ? worst : unlessLasting(worst, named, pods, evidence)),
   };
 }
 

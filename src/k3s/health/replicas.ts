@@ -42,7 +42,7 @@ export function judgeReplicas(
     name,
     ready,
     wanted,
-    ...(serving < wanted ? unlessLasting(why, pods, controller, evidence) : why),
+    ...(serving < wanted ? unlessLasting(why, controller, pods, evidence) : why),
   };
 }
 

@@ -1,5 +1,5 @@
 import { count } from '../../core/wording.ts';
-import { type ListedEvent, repeatedWithinS } from '../pods/pod-events.ts';
+import type { ListedEvent } from '../pods/pod-events.ts';
 import { errorGraceS, startGraceS } from '../pods/pod-verdict.ts';
 import type { CronJob, Job } from './facts/jobs.ts';
 import {
@@ -87,7 +87,7 @@ export function judgeCronJob(
         nowS,
       );
   if (refusal !== undefined) return refusal;
-  return recordsSuccess && scheduledAtS - sinceS > cronJob.longestGapS + repeatedWithinS
+  return recordsSuccess && scheduledAtS - sinceS > cronJob.longestGapS + startGraceS
     ? failed('its Jobs are replaced before they end')
     : undefined;
 }

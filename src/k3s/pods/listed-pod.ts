@@ -50,6 +50,8 @@ export interface ListedPod extends PodNeeds {
   readonly isReady: boolean;
   /** When it last became ready or unready, or else was created. */
   readonly readinessAtS: number;
+  /** It is ready, or has been for more than a moment. */
+  readonly hasBeenReady: boolean;
   /** Its kubelet says that it has no sandbox. */
   readonly lacksSandbox: boolean;
   /** When it got another sandbox than its first, as after a reboot. */
@@ -121,6 +123,8 @@ interface PodStatus {
 
 /** A first sandbox follows within seconds of the kubelet's admitting the pod. */
 const firstSandboxWithinS = 20;
+/** The kubelet may report what has happened at one moment with times that are some seconds apart. */
+export const reportLagS = 5;
 
 export function podsIn(selection: Selection = {}): Collection<ListedPod> {
   return { path: apiPath('v1', 'pods', selection), pick: listedPod };
@@ -156,6 +160,7 @@ export function listedPod({ metadata, spec = {}, status = {} }: ApiObject<PodSpe
   const createdAtS = secondsOf(metadata.creationTimestamp) ?? 0;
   const dueAtS = secondsOf(metadata.deletionTimestamp);
   const sandboxAtS = sandbox?.status === 'True' ? secondsOf(sandbox.lastTransitionTime) : undefined;
+  const readinessAtS = secondsOf(ready?.lastTransitionTime) ?? createdAtS;
   const admittedAtS = secondsOf(status.startTime) ?? createdAtS;
   return {
     uid,
@@ -180,7 +185,8 @@ export function listedPod({ metadata, spec = {}, status = {} }: ApiObject<PodSpe
     unscheduled: scheduled?.status === 'False' ? (scheduled.message ?? scheduled.reason ?? '') : undefined,
     isUnschedulable: node === '' && scheduled?.reason === 'Unschedulable' && !status.nominatedNodeName,
     isReady: ready?.status === 'True',
-    readinessAtS: secondsOf(ready?.lastTransitionTime) ?? createdAtS,
+    readinessAtS,
+    hasBeenReady: ready?.status === 'True' || readinessAtS > admittedAtS + reportLagS,
     lacksSandbox: sandbox?.status === 'False',
     sandboxRenewedAtS: (sandboxAtS ?? 0) > admittedAtS + firstSandboxWithinS ? sandboxAtS : undefined,
     containers,

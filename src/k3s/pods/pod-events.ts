@@ -41,13 +41,14 @@ export interface ListedEvent {
   readonly isWarning: boolean;
   readonly reason: string;
   readonly message: string;
-  /** Since when it has been repeated without a break, and its last time. */
+  /** Its first time, since when it has been repeated without a break, and its last time. */
+  readonly firstAtS: number;
   readonly sinceS: number;
   readonly atS: number;
 }
 
-/** What lasts is reported again within this time: the back-off of controllers and kubelets ends there, and so does the throttling of events. */
-export const repeatedWithinS = 360;
+/** On average, for an event without a break. The back-off of a kubelet ends at five minutes, and so does the throttling of events. */
+const repeatedWithinS = 600;
 
 /** Whether a container waits for its sandbox, its volumes, its image or the init containers. */
 export function awaitsCreation({ containers }: Pick<ListedPod, 'containers'>): boolean {
@@ -118,6 +119,7 @@ export function listedEvent(event: EventObject): ListedEvent {
       .replace(/^\(combined from similar events\): |rpc error: code = \w+ desc = | "[0-9a-f]{64}"/g, '')
       .replace(/\s*\n\s*/g, ' ')
       .trim(),
+    firstAtS,
     sinceS: atS - firstAtS <= repetitions * repeatedWithinS ? firstAtS : atS,
     atS,
   };

@@ -1,5 +1,5 @@
 import { count } from '../../core/wording.ts';
-import type { Container, Exit, ListedPod } from './listed-pod.ts';
+import { type Container, type Exit, type ListedPod, reportLagS } from './listed-pod.ts';
 import { awaitsCreation, type LastEvent } from './pod-events.ts';
 
 /** The one verdict on a pod, for `status`, the workload gate, moves and restores. `docs/day-2.md` states its times. */
@@ -19,8 +19,6 @@ const backoffResetS = 600;
 const longRunS = 86_400;
 /** This many restarts count as a crash loop. */
 const manyRestarts = 3;
-/** The kubelet may report a container's start and the pod's condition some seconds apart. */
-const reportLagS = 5;
 
 /** A new node has taints, and a new claim no volume. A pod that is being replaced still has its ports. A gate is lifted by a controller. */
 const passingRefusals =

@@ -8,6 +8,8 @@ export function workloads({ deployments = [], pods = [], events = [], slices = [
     '/apis/apps/v1/namespaces/kube-system/deployments': deployments,
     '/apis/apps/v1/namespaces/kube-system/statefulsets': [],
     '/apis/apps/v1/namespaces/kube-system/daemonsets': [],
+    '/apis/apps/v1/namespaces/kube-system/replicasets': [],
+    '/api/v1/namespaces/kube-system/replicationcontrollers': [],
     '/apis/discovery.k8s.io/v1/namespaces/kube-system/endpointslices': slices,
     '/api/v1/namespaces/kube-system/services/kube-dns': service,
     '/api/v1/namespaces/kube-system/pods': pods,
@@ -18,7 +20,12 @@ export function workloads({ deployments = [], pods = [], events = [], slices = [
 export function waitingPod(reason: string, message?: string): object {
   const ownerReferences = [{ kind: 'ReplicaSet', name: 'coredns-5d8f', controller: true }];
   return {
-    metadata: { namespace: 'kube-system', name: 'coredns-1', ownerReferences },
+    metadata: {
+      namespace: 'kube-system',
+      name: 'coredns-1',
+      labels: { 'pod-template-hash': '5d8f' },
+      ownerReferences,
+    },
     spec: { nodeName: 's1' },
     status: {
       phase: 'Pending',

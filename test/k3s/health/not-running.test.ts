@@ -394,7 +394,7 @@ describe('Jobs', () => {
     ],
     [
       'replaces Jobs that hang',
-      [cron(active(5, 900), replace), run(5, { active: 1 }), podOf(5, works)],
+      [cron(active(5, 990), replace), run(5, { active: 1 }), podOf(5, works)],
       'failed: its Jobs are replaced before they end',
     ],
     ['has missed one run', [cron(times(1199, 1190))]],

@@ -124,6 +124,7 @@ describe('the verdict', () => {
     api: { url: undefined, virtual: [{ address: '10.0.0.10', heldBy }], servers: [] },
   });
   const coreDns = stuck('coredns', { namespace: 'kube-system' });
+  const gone = [{ kind: 'StatefulSet', name: 'shop/db', source: 'shop.yaml', isOfChart: false }];
   const noDns = { kind: 'pending', because: 'it is starting' } as const;
 
   it.each<[ObservedCluster, string]>([
@@ -135,6 +136,7 @@ describe('the verdict', () => {
     ],
     [seen({ dns: noDns, pods: [coreDns], exempt: ['*'] }), 'cluster DNS has no ready pod: it exits'],
     [seen({ lostVolumes }), 'shop/data: /srv/data does not exist on server-1'],
+    [seen({ gone }), 'the cluster no longer has StatefulSet shop/db of the manifest shop.yaml'],
     [seen({}, vipOn([])), '10.0.0.10 is on no server'],
     [seen({ charts: [chart('traefik', { owner: 'k3s', state: 'failed', reason: 'no image' })] }), 'no image'],
     [seen({ charts: [chart('web', { state: 'installing', isOverdue: true })] }), 'the chart web'],
@@ -156,7 +158,7 @@ describe('the verdict', () => {
       2,
     ],
     ['disabled CoreDNS', seen({ dns: { kind: 'off', because: 'CoreDNS is disabled' } }), 0],
-    ['what is exempt', seen({ pods: [stuck('web')], lostVolumes, exempt: ['shop/*'] }), 0],
+    ['what is exempt', seen({ pods: [stuck('web')], lostVolumes, gone, exempt: ['shop/*'] }), 0],
     ['an inventory of agents', seen({}, { services: undefined }), 0],
     ['a virtual IP outside of the limit', seen({}, vipOn()), 0],
   ])('is healthy with %s', (_name, observed, starting) => {

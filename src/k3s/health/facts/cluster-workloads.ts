@@ -7,6 +7,7 @@ import { k3sSetting } from '../../node-view/written-settings.ts';
 import { type ListedPod, podsIn, unfinishedPods } from '../../pods/listed-pod.ts';
 import { isSlowToStart, type ListedEvent, listEvents } from '../../pods/pod-events.ts';
 import { startGraceS } from '../../pods/pod-verdict.ts';
+import { outageLimitS } from '../outage.ts';
 import { isOverdue } from '../runs.ts';
 import { type AbsentAddon, type AddonSetup, absentAddons, enabledAddons } from './absent-addons.ts';
 import { type Controller, listControllers } from './controllers.ts';
@@ -94,14 +95,15 @@ export async function eventsFor(
   { nowS, pods, controllers, jobs = [], cronJobs = [] }: ClusterWorkloads,
   namespace?: string,
 ): Promise<readonly ListedEvent[]> {
-  const isNew = ({ isReady, mayEnd, createdAtS }: ListedPod): boolean =>
-    !isReady && !mayEnd && nowS - createdAtS < startGraceS;
+  const isNew = ({ hasBeenReady, mayEnd, createdAtS }: ListedPod): boolean =>
+    !hasBeenReady && !mayEnd && nowS - createdAtS < outageLimitS;
   const lacksPods =
-    controllers.some(({ kind, created, wanted }) => kind !== 'Deployment' && created < wanted) ||
+    controllers.some(({ ready, wanted }) => ready < wanted) ||
     jobs.some(({ hasEnded, isIdle, active }) => !hasEnded && !isIdle && active === 0) ||
     cronJobs.some((one) => isOverdue(one, nowS));
   const lists = await Promise.all([
-    pods.some((pod) => isNew(pod) || isSlowToStart(pod, nowS))
+    pods.some((pod) => isNew(pod) || isSlowToStart(pod, nowS)) ||
+    controllers.some(({ ready, wanted }) => ready === 0 && wanted > 0)
       ? listEvents(api, 'involvedObject.kind=Pod', namespace)
       : [],
     lacksPods ? listEvents(api, 'reason=FailedCreate', namespace) : [],

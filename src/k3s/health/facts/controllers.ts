@@ -18,9 +18,9 @@ export interface Controller {
   readonly uid: string;
   /** The labels of its pod template. */
   readonly podLabels: StringMap;
+  readonly terminationGraceS: number;
   readonly wanted: number;
   /** By its status, which lags behind its pods. */
-  readonly created: number;
   readonly ready: number;
   /** Its status is about its present `spec`. */
   readonly isObserved: boolean;
@@ -58,7 +58,10 @@ type ControllerObject = ApiObject<
       readonly type?: string;
       readonly rollingUpdate?: { readonly partition?: number };
     };
-    readonly template?: { readonly metadata?: { readonly labels?: StringMap } };
+    readonly template?: {
+      readonly metadata?: { readonly labels?: StringMap };
+      readonly spec?: { readonly terminationGracePeriodSeconds?: number };
+    };
   },
   Readonly<Partial<Record<Count, number>>> & { readonly conditions?: readonly Condition[] }
 >;
@@ -108,8 +111,8 @@ export function listedController(
     name,
     uid,
     podLabels: spec.template?.metadata?.labels ?? {},
+    terminationGraceS: spec.template?.spec?.terminationGracePeriodSeconds ?? 0,
     wanted,
-    created,
     ready,
     isObserved: (status.observedGeneration ?? 0) >= generation,
     // While new pods of a Deployment cannot start, those of the last revision stay and are ready.
