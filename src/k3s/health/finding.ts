@@ -38,6 +38,11 @@ export interface Evidence {
   readonly events: readonly ListedEvent[];
 }
 
+/** As `workload` of a pod. */
+export function titleOf({ kind, namespace, name }: Named): string {
+  return `${kind} ${namespace}/${name}`;
+}
+
 export function failed(reason: string): Why {
   return { reason, isStarting: false };
 }

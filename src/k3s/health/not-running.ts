@@ -13,6 +13,7 @@ import {
   type JudgedPod,
   type Named,
   type NotRunning,
+  titleOf,
   worstOf,
 } from './finding.ts';
 import { unlessLasting } from './outage.ts';
@@ -68,11 +69,6 @@ export function notRunningIn(workloads: ClusterWorkloads, nodes: NodeStates): re
   return groupBy(all, keyOf)
     .map((same) => same.find(({ isStarting }) => !isStarting) ?? same[0])
     .sort((one, other) => (keyOf(one) < keyOf(other) ? -1 : 1));
-}
-
-/** As `workload` of a pod. */
-function titleOf({ kind, namespace, name }: Named): string {
-  return `${kind} ${namespace}/${name}`;
 }
 
 /** The Jobs of a CronJob have its name. */
@@ -145,11 +141,7 @@ function ofBudget(
   const covers = (one: { readonly namespace: string }, labels: Parameters<typeof selects>[1]): boolean =>
     one.namespace === namespace && selects(selector, labels);
   const ownJobs = jobs.filter((job) => job.owner.uid === owner?.uid);
-  const templates = [
-    ...controllers,
-    ...cronJobs,
-    ...jobs.filter((job) => !ownJobs.includes(job) && !job.hasEnded),
-  ];
+  const templates = [...controllers, ...cronJobs, ...jobs.filter((job) => !ownJobs.includes(job))];
   const covered = others.filter(({ pod }) => covers(pod, pod.labels));
   const isOfListed =
     templates.some((one) => covers(one, one.podLabels)) ||

@@ -19,7 +19,7 @@ export function judgeReplicas(
   pods: readonly JudgedPod[],
   evidence: Evidence,
 ): NotRunning | undefined {
-  const { kind, namespace, name, wanted, patienceS } = controller;
+  const { kind, namespace, name, wanted, patienceS, timeout, isObserved, isRollingOut } = controller;
   const live = pods.filter(isLive);
   const serving = live.filter(({ pod, verdict }) => pod.isReady && verdict.lostNode === undefined).length;
   const ready = Math.min(controller.ready, serving);
@@ -31,11 +31,11 @@ export function judgeReplicas(
       (isReplacing && pod.node === '' && forS < startGraceS) ||
       (ready >= wanted && !isError && !isAvailable && forS < patienceS),
   );
-  if (worst === undefined && ready >= wanted && controller.isObserved && !controller.isRollingOut)
-    return undefined;
-  const whys = [worst, ofController(controller, pods, evidence)].filter((one) => one !== undefined);
-  const why =
-    whys.find(({ isStarting }) => !isStarting) ?? whys[0] ?? withoutCause(controller, pods, evidence.nowS);
+  if (worst === undefined && ready >= wanted && isObserved && !isRollingOut) return undefined;
+  const why: Why =
+    timeout !== undefined && isObserved && isRollingOut && worst?.isStarting !== false
+      ? { ...failed(`its rollout has failed: ${timeout}`), ...(worst && { mayBeOver: true }) }
+      : (worst ?? refusalOf(controller, pods, evidence) ?? withoutCause(controller, pods, evidence.nowS));
   return {
     kind,
     namespace,
@@ -46,16 +46,14 @@ export function judgeReplicas(
   };
 }
 
-/** What its controller reports. */
-function ofController(
+/** Only ReplicaSets and their kin have a condition for it. */
+function refusalOf(
   controller: Controller,
   pods: readonly JudgedPod[],
   { nowS, events }: Evidence,
 ): Why | undefined {
-  const { uid, refusal, timeout, wanted, isObserved, isRollingOut, createdAtS } = controller;
+  const { uid, refusal, wanted, createdAtS } = controller;
   if (refusal !== undefined) return failed(`its pods cannot be created: ${refusal}`);
-  if (timeout !== undefined && isObserved && isRollingOut)
-    return failed(`its rollout has failed: ${timeout}`);
   if (pods.filter(isLive).length >= wanted) return undefined;
   // A DaemonSet creates the pod of each node by itself.
   const newestS = controller.kind === 'DaemonSet' ? [] : pods.map(({ pod }) => pod.createdAtS + 1);

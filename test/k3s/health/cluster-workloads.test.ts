@@ -71,18 +71,23 @@ test('events explain a pod that is being created, and a Job without a pod', asyn
   ]);
 });
 
-test('a workload that has just been scaled is read again', async () => {
-  const scaled = (observedGeneration: number) => [
-    served('Deployment', 'web', {
-      metadata: { generation: 2 },
-      spec: { replicas: 0 },
-      status: { observedGeneration },
-    }),
-  ];
-  const readings = [scaled(1), scaled(2)];
-  const api = Object.defineProperty({ ...empty }, '/apis/apps/v1/deployments', {
-    get: () => readings.shift(),
+const scaled = (observedGeneration: number) =>
+  served('Deployment', 'web', {
+    metadata: { generation: 2 },
+    spec: { replicas: 0 },
+    status: { observedGeneration },
   });
+const longJob = (status: object) => served('Job', 'dump', { status });
+
+test.concurrent.each([
+  ['a workload that has just been scaled', '/apis/apps/v1/deployments', [scaled(1), scaled(2)]],
+  [
+    'a long Job whose pod has just ended',
+    '/apis/batch/v1/jobs',
+    [longJob({ active: 1 }), longJob({ conditions: [{ type: 'Complete', status: 'True' }] })],
+  ],
+])('%s is read again', async (_what, path, readings) => {
+  const api = Object.defineProperty({ ...empty }, path, { get: () => [readings.shift()] });
   expect(await verdictsOn(api)).toEqual([]);
 });
 

@@ -180,6 +180,14 @@ describe('a workload', () => {
       `failed: its pods cannot be created: ${quota}`,
     ],
     [
+      'rolls out within a quota',
+      [
+        ...web(1, { status: condition('ReplicaFailure', 'True', { message: quota }) }),
+        podOfWeb({ status: creating, ageS: 5 }),
+      ],
+      starts,
+    ],
+    [
       'was refused before its last pod',
       [
         db({ spec: { replicas: 2 } }),

@@ -4,9 +4,10 @@ import type { ApiFact } from '../../../engine/fact.ts';
 import type { Api } from '../../../kubernetes/api-reader.ts';
 import type { K3sNodeView } from '../../node-view/node-view.ts';
 import { k3sSetting } from '../../node-view/written-settings.ts';
-import { type ListedPod, podsIn, unfinishedPods } from '../../pods/listed-pod.ts';
+import { hasEnded, type ListedPod, podsIn, unfinishedPods } from '../../pods/listed-pod.ts';
 import { isSlowToStart, type ListedEvent, listEvents } from '../../pods/pod-events.ts';
 import { startGraceS } from '../../pods/pod-verdict.ts';
+import { titleOf } from '../finding.ts';
 import { outageLimitS } from '../outage.ts';
 import { isOverdue } from '../runs.ts';
 import { type AbsentAddon, type AddonSetup, absentAddons, enabledAddons } from './absent-addons.ts';
@@ -50,14 +51,7 @@ export function clusterWorkloads(server: K3sNodeView): ApiFact<WorkloadsReading>
   return {
     key: `k3s:cluster-workloads:${JSON.stringify(setup)}`,
     read: async (api, onHost) => {
-      const [running, jobs, cronJobs, budgets, enabled] = await Promise.all([
-        listRunning(api),
-        api.list(listedJobs),
-        api.list(listedCronJobs),
-        unmetBudgets(api),
-        enabledAddons(setup, onHost),
-      ]);
-      const listed = { ...running, jobs, cronJobs, budgets };
+      const [listed, enabled] = await Promise.all([listSettled(api), enabledAddons(setup, onHost)]);
       const [events, absent] = await Promise.all([
         eventsFor(api, listed),
         absentAddons(api, enabled, listed.controllers),
@@ -69,24 +63,44 @@ export function clusterWorkloads(server: K3sNodeView): ApiFact<WorkloadsReading>
   };
 }
 
-/** A controller acts within milliseconds. */
-const controllerLagMs = 1000;
+/** The Job controller collects the changes of pods for a second. */
+const controllerLagMs = 1500;
 
-/** A change of the scale leaves no time in the object, so one that its controller has not seen gets a moment. @param namespace default: all */
-export async function listRunning(api: Api, namespace?: string): Promise<ClusterWorkloads> {
+/** A status that is about to be written would look like one that has been wrong for long, so it gets a moment. */
+async function listSettled(api: Api): Promise<ClusterWorkloads> {
   const list = async (): Promise<ClusterWorkloads> => {
-    const [controllers, pods] = await Promise.all([
-      listControllers(api, namespace),
-      // `status --wait` would otherwise transfer all pods at each poll.
-      api.list({ ...podsIn({ ...unfinishedPods, namespace }), staysWatched: true }),
+    const [running, jobs, cronJobs, budgets] = await Promise.all([
+      listRunning(api),
+      api.list(listedJobs),
+      api.list(listedCronJobs),
+      unmetBudgets(api),
     ]);
-    return { nowS: api.nowS(), controllers, pods };
+    return { ...running, jobs, cronJobs, budgets };
   };
   const first = await list();
-  if (first.controllers.every((one) => one.isObserved || first.nowS - one.changedAtS < startGraceS))
-    return first;
+  if (!lagsBehind(first)) return first;
   await sleep(controllerLagMs);
   return list();
+}
+
+/** Neither a change of the scale nor the end of a pod leaves a time in its workload. */
+function lagsBehind({ nowS, controllers, jobs = [], pods }: ClusterWorkloads): boolean {
+  const withPods = new Set(pods.flatMap((pod) => (hasEnded(pod) ? [] : pod.workload)));
+  const lagging = [
+    ...controllers.filter((one) => !one.isObserved || (one.ready > 0 && !withPods.has(titleOf(one)))),
+    ...jobs.filter((one) => one.active > 0 && !one.isIdle && !withPods.has(titleOf({ ...one, kind: 'Job' }))),
+  ];
+  return lagging.some(({ changedAtS }) => nowS - changedAtS >= startGraceS);
+}
+
+/** Without Jobs and budgets. @param namespace default: all */
+export async function listRunning(api: Api, namespace?: string): Promise<ClusterWorkloads> {
+  const [controllers, pods] = await Promise.all([
+    listControllers(api, namespace),
+    // `status --wait` would otherwise transfer all pods at each poll.
+    api.list({ ...podsIn({ ...unfinishedPods, namespace }), staysWatched: true }),
+  ]);
+  return { nowS: api.nowS(), controllers, pods };
 }
 
 /** Lists those events that can matter to the verdict. @param namespace default: all */
