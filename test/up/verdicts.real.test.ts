@@ -144,7 +144,7 @@ describe.skipIf(realReleases() === undefined)('the verdict on the workloads of a
       /strict\/backup: its pods cannot be created: .*violates PodSecurity/,
       /poor\/backup: its pods cannot be created: .*quota/,
       /bad\/backup: its pods cannot be created: .*service account/,
-      /bad\/db: 0 of 1 run, its pods cannot be created: pods .*service account/,
+      /bad\/db: 0 of 1 run, its pods cannot be created: .*service account/,
       /bad\/quits: .* it exits with code 0/,
       /bad\/hungry: 1 of 1 run, it needs more memory than its limit \(3 restarts\), and has not run for 10 minutes since/,
     ]);

@@ -93,6 +93,11 @@ export function endingOf(pods: readonly JudgedPod[]): Why | undefined {
     : { ...why, reason: `the pod ${ending[0]?.pod.name} is still terminating` };
 }
 
+/** Without the words before the cause, which would take its place in a shortened line. */
+export function refusalText(message: string, what = 'its pods'): string {
+  return `${what} cannot be created: ${message.replace(/^.*?(?:Error creating(?: job)?|failed error): /, '').replace(/^\S+ "[^"]*" is forbidden: /, '')}`;
+}
+
 /**
  * Admission refuses what a controller creates. That is usual for a moment, until a ServiceAccount or a webhook is there.
  * @param events of that controller
@@ -102,13 +107,13 @@ export function refusalIn(
   events: readonly ListedEvent[],
   afterS: number,
   nowS: number,
-  what = 'its pods',
+  what?: string,
 ): Why | undefined {
   const refusals = events
     .filter(({ reason, atS }) => reason === 'FailedCreate' && atS >= afterS && nowS - atS < 2 * startGraceS)
     .sort((one, other) => one.atS - other.atS);
-  const message = refusals.at(-1)?.message.replace(/^.*?(?:Error creating(?: job)?|failed error): /, '');
+  const message = refusals.at(-1)?.message;
   if (message === undefined) return undefined;
   const sinceS = Math.max(afterS, Math.min(...refusals.map((one) => one.sinceS)));
-  return { reason: `${what} cannot be created: ${message}`, isStarting: nowS - sinceS < errorGraceS };
+  return { reason: refusalText(message, what), isStarting: nowS - sinceS < errorGraceS };
 }

@@ -8,6 +8,7 @@ import {
   type JudgedPod,
   type NotRunning,
   refusalIn,
+  refusalText,
   type Why,
   worstOf,
 } from './finding.ts';
@@ -53,7 +54,7 @@ function refusalOf(
   { nowS, events }: Evidence,
 ): Why | undefined {
   const { uid, refusal, wanted, createdAtS } = controller;
-  if (refusal !== undefined) return failed(`its pods cannot be created: ${refusal}`);
+  if (refusal !== undefined) return failed(refusalText(refusal));
   if (pods.filter(isLive).length >= wanted) return undefined;
   // A DaemonSet creates the pod of each node by itself.
   const newestS = controller.kind === 'DaemonSet' ? [] : pods.map(({ pod }) => pod.createdAtS + 1);

@@ -69,6 +69,7 @@ describe('a workload', () => {
     conditions: [{ type, status, ...more }],
   });
   const quota = 'pods "web-" is forbidden: exceeded quota: small';
+  const overQuota = 'its pods cannot be created: exceeded quota: small';
   const noRoom = {
     phase: 'Pending',
     conditions: [{ type: 'PodScheduled', status: 'False', message: 'no memory' }],
@@ -162,23 +163,15 @@ describe('a workload', () => {
     [
       'is refused',
       web(0, { status: condition('ReplicaFailure', 'True', { message: quota }) }),
-      `failed: its pods cannot be created: ${quota}`,
+      `failed: ${overQuota}`,
     ],
     [
       'is a refused ReplicaSet',
       [served('ReplicaSet', 'web', { status: condition('ReplicaFailure', 'True', { message: quota }) })],
-      `failed: its pods cannot be created: ${quota}`,
+      `failed: ${overQuota}`,
     ],
-    [
-      'has just been refused',
-      [db({ ageS: 59 }), refused('StatefulSet', 'db', 59)],
-      `starting: its pods cannot be created: ${quota}`,
-    ],
-    [
-      'keeps being refused',
-      [db({ ageS: 60 }), refused('StatefulSet', 'db', 60)],
-      `failed: its pods cannot be created: ${quota}`,
-    ],
+    ['has just been refused', [db({ ageS: 59 }), refused('StatefulSet', 'db', 59)], `starting: ${overQuota}`],
+    ['keeps being refused', [db({ ageS: 60 }), refused('StatefulSet', 'db', 60)], `failed: ${overQuota}`],
     [
       'rolls out within a quota',
       [
@@ -307,7 +300,7 @@ describe('Jobs', () => {
   const works = container({ running: { startedAt: ago(3000) } });
   const retries = (restartCount: number) =>
     container({ terminated: { exitCode: 1, finishedAt: ago(5) } }, { restartCount });
-  const isRefused = `failed: its pods cannot be created: ${forbidden}`;
+  const isRefused = 'failed: its pods cannot be created: violates PodSecurity "restricted:latest"';
   const ofChart = { metadata: { labels: { 'helmcharts.helm.cattle.io/chart': 'a' } } };
 
   it.each<[string, readonly Served[], ...string[]]>([
