@@ -1,4 +1,5 @@
 import { groupBy } from '../../core/grouping.ts';
+import type { StringMap } from '../../kubernetes/api-object.ts';
 import { jobLabel } from '../charts/facts/helm-job-log.ts';
 import { lastEventAmong } from '../pods/pod-events.ts';
 import { errorGraceS, judgePod, type NodeStates } from '../pods/pod-verdict.ts';
@@ -138,7 +139,7 @@ function ofBudget(
   { nowS, pods, controllers, jobs = [], cronJobs = [] }: ClusterWorkloads,
   others: readonly JudgedPod[],
 ): NotRunning | undefined {
-  const covers = (one: { readonly namespace: string }, labels: Parameters<typeof selects>[1]): boolean =>
+  const covers = (one: { readonly namespace: string }, labels: StringMap): boolean =>
     one.namespace === namespace && selects(selector, labels);
   const ownJobs = jobs.filter((job) => job.owner.uid === owner?.uid);
   const templates = [...controllers, ...cronJobs, ...jobs.filter((job) => !ownJobs.includes(job))];
@@ -151,7 +152,7 @@ function ofBudget(
   // These have verdicts of their own.
   if (covered.filter(isLive).length >= needed) return undefined;
   const isAtWork =
-    ownJobs.some(({ hasEnded }) => !hasEnded) ||
+    ownJobs.some(({ hasEnded, isIdle }) => !hasEnded && !isIdle) ||
     [...covered, ...siblings].some(({ verdict }) => verdict.state === 'in grace');
   const sinceS = Math.max(changedAtS, ...ownJobs.map((job) => job.changedAtS));
   return {

@@ -112,7 +112,7 @@ describe('a budget that is not met', () => {
   const ofOperator = (ageS: number, own: object = labels) => ({
     '/api/v1/pods': [served('Pod', 'db-1', { ageS, metadata: { ...ownedBy('Cluster', 'db'), labels: own } })],
   });
-  const job = served('Job', 'db-restore', { metadata: ownedBy('Cluster', 'db'), spec: { suspend: true } });
+  const job = served('Job', 'db-restore', { metadata: ownedBy('Cluster', 'db'), ageS: 90 });
   const atZero = served('StatefulSet', 'db', { spec: { replicas: 0, template: { metadata: { labels } } } });
   const [failed, starting] = ['failed', 'starting'].map((state) => `PodDisruptionBudget ${state}`) as [
     string,
@@ -128,7 +128,12 @@ describe('a budget that is not met', () => {
       failed,
     ],
     ['but only after a minute', withBudget({}, { unchangedS: 59 }), starting],
-    ['and not while a Job prepares the database', withBudget({ '/apis/batch/v1/jobs': [job] }), starting],
+    [
+      'and not while a Job prepares the database',
+      withBudget({ '/apis/batch/v1/jobs': [job] }),
+      starting,
+      'Job starting',
+    ],
     ['or a pod starts that it will cover', withBudget(ofOperator(90, {})), starting, 'Cluster starting'],
     ['leaves a pod that exists to its own verdict', withBudget(ofOperator(900)), 'Cluster failed'],
     [
