@@ -180,16 +180,21 @@ export const k3sVolumesBoundStep = k3sStep<typeof args, Observed>({
     const answer = answeringServer(observed.nodes);
     if (answer === undefined) return unchanged('no server answers');
     const identity = identifyCluster(observed.identities);
-    const { restore, move } = identity.shared.operation;
+    const { restore, move, binding } = identity.shared.operation;
     const holders = holdersOf(observed, answer.nodes, host);
-    const volumes = [...listedVolumes(observed), ...volumesOfLostClaims(observed, holders)].filter(
+    const recorded = (binding?.volumes ?? []).map((json) => JSON.parse(json) as VolumeManifest);
+    // The record has the labels and the reclaim policy, which a claim does not tell.
+    const rebuilt = volumesOfLostClaims(observed, holders).filter(
+      ({ name }) => !recorded.some(({ metadata }) => metadata.name === name),
+    );
+    const volumes = [...listedVolumes(observed), ...rebuilt].filter(
       ({ name }) => observed.found !== undefined && !move?.volumes.some((one) => one.name === name),
     );
     const misplaced = misplacedVolumes(volumes, holders, restore && timeOfStamp(restore.stamp));
     const redirected = misplaced.filter(({ volume, manifest }) => pathOf(manifest) !== volume.path);
-    const earlier = (identity.shared.operation.binding?.volumes ?? [])
-      .map((json) => JSON.parse(json) as VolumeManifest)
-      .filter(({ metadata }) => !misplaced.some(({ volume }) => volume.name === metadata.name));
+    const earlier = recorded.filter(
+      ({ metadata }) => !misplaced.some(({ volume }) => volume.name === metadata.name),
+    );
     const manifests = [...earlier, ...misplaced.map(({ manifest }) => manifest)];
     if (manifests.length === 0) return unchanged('no volume is bound to the wrong node');
     const actions: readonly Action[] = [
