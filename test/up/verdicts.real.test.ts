@@ -90,6 +90,7 @@ describe.skipIf(realReleases() === undefined)('the verdict on the workloads of a
       vars: { extra_server_args: '--disable=traefik,metrics-server' },
     });
     await lab.nodes.writeInventory({ extra_manifests: [await writeShop(lab, 'agent-1')] });
+    await fleet('up --yes');
   });
   afterAll(() => lab?.stop());
   afterEach(async () => {
@@ -98,7 +99,6 @@ describe.skipIf(realReleases() === undefined)('the verdict on the workloads of a
   });
 
   test('no alarm comes after an installation, a backup or reboots, nor from what is at rest', async () => {
-    await fleet('up --yes');
     await isNeverRedWhileStarting();
     await apply(
       'rest',
