@@ -232,8 +232,8 @@ export const clusterCommands = [
     name: 'status',
     summary: 'Show the health of the running cluster',
     details:
-      'Lists nodes, drift, the pod network, charts, unhealthy pods and service addresses. Drift is the number of steps that `fleet up` would change. Exit code 0: the nodes, the API, cluster DNS, the pod network, volumes, certificates, charts and workloads work, or are only starting. 1: one of them has failed. ' +
-      'With --wait: 0 once nothing has failed and nothing is starting. ' +
+      'Lists nodes, the API, the pod network, charts, unhealthy pods and service addresses. Exit code 0: all of these work or are only starting, as do volumes, certificates and Jobs. 1: one has failed. ' +
+      'With --wait: 0 once nothing is starting either. Drift counts the steps that `fleet up` would change. ' +
       'JSON fields: `nodes`, `strangers` (cluster nodes that are not in the inventory), `api`, `charts`, `manifests`, `pods`, ' +
       '`addresses`, `errors`, `lastChange` (the last entry of `fleet history`), `missing` (the conditions that --wait would wait for), and `starting` (those that are no failure yet).',
     groups: [...readOnlyClusterGroups, 'queue'],

@@ -75,8 +75,8 @@ describe('deleting a Node', () => {
   });
 });
 
-it('a pod without an owner is bare, and a failed list does not pass for an empty one', async () => {
-  const pods = [[], [{ kind: 'Node' }]].map((ownerReferences) => ({
+it('a pod without a controller is bare, and a failed list does not pass for an empty one', async () => {
+  const pods = [[], [{ kind: 'Node', controller: true }]].map((ownerReferences) => ({
     metadata: { namespace: 'shop', name: 'once', ownerReferences },
     spec: { nodeName: 'a1' },
   }));
