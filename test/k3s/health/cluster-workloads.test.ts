@@ -71,6 +71,20 @@ test('events explain a pod that is being created, and a Job without a pod', asyn
   ]);
 });
 
+test('the pods of a ReplicaSet without a template hash count for its Deployment', async () => {
+  const status = { replicas: 1, updatedReplicas: 1, readyReplicas: 1 };
+  const ready = { conditions: [{ type: 'Ready', status: 'True' }] };
+  const verdicts = await verdictsOn({
+    ...empty,
+    '/apis/apps/v1/deployments': [served('Deployment', 'web', { status })],
+    '/apis/apps/v1/replicasets': [
+      served('ReplicaSet', 'front', { metadata: ownedBy('Deployment', 'web'), status }),
+    ],
+    '/api/v1/pods': [pod('front-x', ready, ownedBy('ReplicaSet', 'front'))],
+  });
+  expect(verdicts).toEqual([]);
+});
+
 const scaled = (observedGeneration: number) =>
   served('Deployment', 'web', {
     metadata: { generation: 2 },

@@ -100,7 +100,18 @@ export async function listRunning(api: Api, namespace?: string): Promise<Cluster
     // `status --wait` would otherwise transfer all pods at each poll.
     api.list({ ...podsIn({ ...unfinishedPods, namespace }), staysWatched: true }),
   ]);
-  return { nowS: api.nowS(), controllers, pods };
+  // A ReplicaSet that a Deployment has adopted has no template hash to tell that by.
+  const adopted = new Map(
+    controllers.flatMap((one) => (one.owner.kind === 'Deployment' ? [[one.uid, one.owner]] : [])),
+  );
+  return {
+    nowS: api.nowS(),
+    controllers: controllers.filter(({ uid }) => !adopted.has(uid)),
+    pods: pods.map((pod) => {
+      const owner = adopted.get(pod.owner.uid);
+      return owner ? { ...pod, workload: titleOf({ ...owner, namespace: pod.namespace }) } : pod;
+    }),
+  };
 }
 
 /** Lists those events that can matter to the verdict. @param namespace default: all */

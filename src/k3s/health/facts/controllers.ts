@@ -3,7 +3,9 @@ import {
   apiPath,
   type Condition,
   conditionOf,
+  controllerOf,
   lastWriteS,
+  type Owner,
   type StringMap,
   secondsOf,
 } from '../../../kubernetes/api-object.ts';
@@ -16,6 +18,7 @@ export interface Controller {
   readonly namespace: string;
   readonly name: string;
   readonly uid: string;
+  readonly owner: Owner;
   /** The labels of its pod template. */
   readonly podLabels: StringMap;
   readonly terminationGraceS: number;
@@ -73,7 +76,7 @@ const kinds = ['Deployment', 'StatefulSet', 'DaemonSet', 'ReplicaSet', 'Replicat
   }),
 );
 
-/** Without the ReplicaSets of Deployments, and without what is being deleted. @param namespace default: all */
+/** Without the ReplicaSets that Deployments have made, and without what is being deleted. @param namespace default: all */
 export async function listControllers(api: Api, namespace?: string): Promise<readonly Controller[]> {
   const lists = kinds.map(({ kind, pick }) => {
     const labelSelector = kind === 'ReplicaSet' ? `!${templateHashLabel}` : undefined;
@@ -110,6 +113,7 @@ export function listedController(
     namespace,
     name,
     uid,
+    owner: controllerOf(metadata),
     podLabels: spec.template?.metadata?.labels ?? {},
     terminationGraceS: spec.template?.spec?.terminationGracePeriodSeconds ?? 0,
     wanted,
