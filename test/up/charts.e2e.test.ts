@@ -108,7 +108,8 @@ test('a workload of a chart that is gone fails status, until the command of the 
   const { stderr } = await lab.cli.run(['status'], { expect: 1 });
   expect(stderr).toContain('the cluster no longer has Deployment shop/web of the chart web');
   await on(lab, 'server-1', /sudo (k3s .*?)\. /.exec(stderr)?.[1] ?? 'false');
-  await lab.cli.run(['status', '--wait', '--timeout', '1m'], { expect: 0 });
+  await expect.poll(async () => (await lab.cli.run(['status'])).code, { timeout: 60_000 }).toBe(0);
+  expect(await get('deployment web -n shop -o name')).toBe('deployment.apps/web');
 });
 
 test('a failed upgrade loses nothing, tells the reason of Helm, and is repaired by the next run', async () => {
