@@ -1,8 +1,8 @@
 import { basename } from 'node:path';
-import { contentOf } from '../../../ansible/facts/file.ts';
 import { FleetError } from '../../../core/errors.ts';
 import type { Secret } from '../../../core/secrets/secret.ts';
-import type { ApiFact, AskOnHost } from '../../../engine/fact.ts';
+import { sh } from '../../../core/shell.ts';
+import type { ApiFact, AskOnHost, Fact } from '../../../engine/fact.ts';
 import type { HostView } from '../../../engine/step.ts';
 import type { Api } from '../../../kubernetes/api-reader.ts';
 import { listReleases, releaseManifest } from '../../charts/facts/helm-releases.ts';
@@ -80,11 +80,21 @@ async function appliedManifests(host: HostView, api: Api, onHost: AskOnHost): Pr
     const checksum = checksums.get(addonOf(source));
     if (!checksum) return [];
     const same = local.find(({ sha256 }) => sha256 === checksum);
-    const file = same ? undefined : await onHost(contentOf(`${manifestsFolder(host)}/${source}`));
+    const file = same ? undefined : await onHost(wholeFile(`${manifestsFolder(host)}/${source}`));
     const content = file?.sha256 === checksum ? file.text : same?.content;
     return content === undefined ? [] : [{ source, isOfChart: false, content, namespace: 'default' }];
   });
   return (await Promise.all(applied)).flat();
+}
+
+/** Manifests are often larger than what `contentOf` reads. Both fields are empty without the file. */
+function wholeFile(path: string): Fact<{ readonly sha256: string; readonly text: string }> {
+  return {
+    key: `kubernetes:whole-manifest:${path}`,
+    sh: sh`[ ! -f ${path} ] || { sha256sum < ${path} && cat ${path}; }`,
+    parse: ({ stdout }) => ({ sha256: stdout.slice(0, 64), text: stdout.slice(stdout.indexOf('\n') + 1) }),
+    volatile: true,
+  };
 }
 
 /** A chart without a deployed release has a verdict of its own. */

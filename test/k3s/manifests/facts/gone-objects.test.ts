@@ -1,8 +1,10 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { sha256Of } from '../../../../src/ansible/facts/file.ts';
+import type { Fact } from '../../../../src/engine/fact.ts';
 import { goneObjects } from '../../../../src/k3s/manifests/facts/gone-objects.ts';
 import { readFrom, type Served } from '../../../kubernetes/api-with.ts';
 import { nodesOf } from '../../rules/inventory-of.ts';
@@ -13,6 +15,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
 const document = (type: string, name: string, spec = '{}') =>
   `apiVersion: ${type.replace(' ', '\nkind: ')}\nmetadata: {name: ${name}}\nspec: ${spec}\n`;
 const applied = [
+  document('v1 ConfigMap', 'dashboards', `{large: ${'a'.repeat(300_000)}}`),
   document('v1 Service', 'web'),
   document('apps/v1 Deployment', 'web'),
   document('v1 PersistentVolumeClaim', 'data'),
@@ -21,6 +24,9 @@ const applied = [
   document('batch/v1 Job', 'seed', '{ttlSecondsAfterFinished: 60}'),
   document('v1 Pod', 'once', '{restartPolicy: Never}'),
 ].join('---\n');
+
+mkdirSync(join(folder, 'server/manifests'), { recursive: true });
+writeFileSync(join(folder, 'server/manifests/shop.yaml'), applied);
 
 const resources = (...kinds: string[]) => ({
   resources: kinds.map((kind) => ({
@@ -69,8 +75,10 @@ test.each<[string, string | undefined, Served, readonly string[]]>([
 ])('of a manifest are gone %s', async (_what, local, served, expected) => {
   const path = join(mkdtempSync(join(folder, 'case-')), 'shop.yaml');
   if (local !== undefined) writeFileSync(path, local);
-  const host = (await nodesOf({ vars: { extra_manifests: [path] } }))('s1');
-  const onServer = () => ({ stdout: `${sha256Of(applied)}  -\n${applied}` });
+  const host = (await nodesOf({ vars: { extra_manifests: [path], k3s_server_location: folder } }))('s1');
+  const onServer = (fact: Fact<unknown>) => ({
+    stdout: execFileSync('sh', ['-c', fact.sh.text], { encoding: 'utf8' }),
+  });
   const gone = await readFrom({ ...emptied, ...served }, goneObjects(host), onServer);
   expect('unavailable' in gone ? gone : gone.map(({ kind, name }) => `${kind} ${name}`)).toEqual(expected);
 });
